@@ -100,3 +100,25 @@ test('every UTF-16 code unit, the deepest nesting, and getters', () => {
   const failing = Object.defineProperty({ a: Symbol() }, 'b', { enumerable: true, get: () => assert.fail('a getter') });
   compare('stringify', failing);
 });
+
+test('a getter runs once, and its result is the one that is checked', () => {
+  const results = [1, NaN];
+  const property = { enumerable: true, get: () => results.shift() };
+  assert.equal(current.stringify([Object.defineProperty({}, 'a', property)]), '[{"a":1}]');
+  assert.equal(current.stringify(Object.defineProperty([], 0, property)), '[{"$number":"NaN"}]');
+});
+
+test('properties that a library has added to all objects or arrays change nothing', () => {
+  const value = { a: [new Date(7), new Map([[{}, new Set([1])]])], $b: {} };
+  const expected = released.stringify(value);
+  for (const [prototype, name] of [
+    [Array.prototype, 'toJSON'],
+    [Object.prototype, 'toJSON'],
+    [Object.prototype, 'extra'],
+  ]) {
+    prototype[name] = () => 'replaced';
+    const actual = outcome(current.stringify, value);
+    delete prototype[name];
+    assert.equal(actual, expected);
+  }
+});

@@ -108,3 +108,14 @@ test('an unreadable item names its key, and can be replaced, deleted and cleared
     }
   }
 });
+
+test('versions are distinct and fit into a URL, and a later millisecond draws new random bytes', async (t) => {
+  const { kv } = await memoryKv(t);
+  const now = t.mock.method(Date, 'now', () => 1);
+  const versions = await Promise.all(Array.from({ length: 100 }, () => kv.set('a', 1)));
+  assert.equal(new Set(versions.filter((version) => /^[\w-]{16}$/.test(version))).size, 100);
+  // A process that is resumed from a clone must not repeat the versions of another.
+  now.mock.mockImplementation(() => 2);
+  t.mock.method(crypto, 'getRandomValues', (bytes) => bytes.fill(0));
+  assert.equal(await kv.set('a', 1), 'A'.repeat(16));
+});

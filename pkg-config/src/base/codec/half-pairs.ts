@@ -3,8 +3,9 @@
 
 export class HalfPairError extends Error {}
 
-/** @throws HalfPairError for a text with half of a surrogate pair. (`isWellFormed` is not in Bun 1.1, whose `\p{Surrogate}` takes whole pairs, too.) */
+/** @throws HalfPairError for a text with half of a surrogate pair. */
 export function refuseHalfPairs(text: string): void {
+  if (text.isWellFormed()) return;
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i);
     if (unit < 0xd800 || unit > 0xdfff) continue;

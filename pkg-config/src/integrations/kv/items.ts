@@ -1,4 +1,5 @@
 // Converts between entries and items. The layout is permanent: see docs/reference/formats.md.
+import { base64 } from '../../base/bytes.js';
 import { expect } from './expect.js';
 import { checkValueSize, parse, stringify, typeName, VALUE_BYTES_MAX } from './tagged-json.js';
 import type { KvEntry } from './types.js';
@@ -11,11 +12,12 @@ const KEY_BYTES_MAX = 1_024;
 /** The version of an item that was written without one. */
 export const UNVERSIONED = 'unversioned';
 
-export const isWellFormed = (text: unknown): text is string => typeof text === 'string' && !/\p{Cs}/u.test(text);
+export const isWellFormed = (text: unknown): text is string => typeof text === 'string' && text.isWellFormed();
 export const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && !Object.is(value, -0);
 
 /** The UTF-8 size, or 0 if the text is too short to exceed `limit`. */
-const sizeNear = (text: string, limit: number) => (text.length * 3 > limit ? new Blob([text]).size : 0);
+const sizeNear = (text: string, limit: number) =>
+  text.length * 3 > limit ? (globalThis.Buffer?.byteLength(text) ?? new Blob([text]).size) : 0;
 
 export const exceedsKeyLimit = (text: string) => sizeNear(text, KEY_BYTES_MAX) > KEY_BYTES_MAX;
 
@@ -36,9 +38,23 @@ export function itemKey(key: string): ItemKey {
   return { pk: groupOf(key) ?? key, sk: key };
 }
 
-/** `randomUUID()` is missing in insecure contexts. */
-export const newVersion = (): string =>
-  Array.from(crypto.getRandomValues(new Uint32Array(3)), (word) => word.toString(36)).join('-');
+/** 96 bits in base64url. */
+const VERSION_LENGTH = 16;
+/** One call for 32 versions costs about as much as one for a single version. */
+const randomBytes = new Uint8Array(32 * 12);
+const pool = { text: '', at: 0, drawnAt: 0 };
+
+export function newVersion(): string {
+  const now = Date.now();
+  // A pool lasts only while the clock stands, so a process that is resumed from a clone draws its own.
+  if (now !== pool.drawnAt || pool.at === pool.text.length) {
+    pool.text = base64(crypto.getRandomValues(randomBytes)).replaceAll('+', '-').replaceAll('/', '_');
+    pool.at = 0;
+    pool.drawnAt = now;
+  }
+  pool.at += VERSION_LENGTH;
+  return pool.text.slice(pool.at - VERSION_LENGTH, pool.at);
+}
 
 export const versionOf = (attribute: unknown): string => (typeof attribute === 'string' && attribute) || UNVERSIONED;
 
@@ -47,13 +63,11 @@ export const expiryAfter = (ttlMs: number | undefined) => ttlMs && Date.now() + 
 export const expiryAttributes = (expiresMs: number) => ({ expiresMs, expires: Math.ceil(expiresMs / 1_000) });
 
 /** @param attribute a result of `valueAttribute()` */
-export const newItem = ({ pk, sk }: ItemKey, attribute: object, expiresMs?: number) => ({
-  pk,
-  sk,
-  ...attribute,
-  version: newVersion(),
-  ...(expiresMs && expiryAttributes(expiresMs)),
-});
+export function newItem({ pk, sk }: ItemKey, { val, doc }: Partial<Item>, expiresMs?: number) {
+  const version = newVersion();
+  const item = val === undefined ? { pk, sk, doc, version } : { pk, sk, val, version };
+  return expiresMs ? Object.assign(item, expiryAttributes(expiresMs)) : item;
+}
 
 /** A copy of the value, if it can be stored in `val`. Empty values cannot, because `convertEmptyValues` would replace them. */
 function scalarOf(value: unknown): string | number | Uint8Array | undefined {

@@ -11,81 +11,130 @@ export function typeName(value: unknown): string {
   return tag === '[object Object]' ? 'Object' : tag === '[object Array]' ? 'Array' : tag.slice(8, -1);
 }
 
+function hasPlainPrototype(value: unknown): boolean {
+  const prototype = Object.getPrototypeOf(value);
+  return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
 export const isPlainObject = (value: unknown): value is Record<string, unknown> =>
-  typeName(value) === 'Object' && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null;
+  typeName(value) === 'Object' && hasPlainPrototype(value);
 
 export function checkValueSize(bytes: number): void {
   if (bytes > VALUE_BYTES_MAX) throw new RangeError('The encoded value exceeds 400,000 bytes');
 }
 
-/** The characters that JSON escapes, and surrogates. */
-const ESCAPED = /[^ !#-[\]-\ud7ff]/;
-/** For most strings, the test costs much less than `JSON.stringify()`. */
-const quoted = (text: string): string => (ESCAPED.test(text) ? JSON.stringify(text) : `"${text}"`);
+/** The state of one conversion. Its arrays are indexed by depth, so they may have stale entries beyond it. */
+interface Walk {
+  /** A lower bound of the text's length. */
+  length: number;
+  readonly ancestors: object[];
+  /** Names and indexes. A Map has two indexes. */
+  readonly path: (string | number | number[])[];
+  /** Some old libraries add `toJSON()` to all arrays or objects. */
+  readonly inheritsToJson: boolean;
+}
+
+/** Stops early, because shared references can make the text exponentially larger than the value. */
+function count(walk: Walk, length: number): void {
+  walk.length += length;
+  checkValueSize(walk.length);
+}
+
+function reject({ path }: Walk, depth: number, reason: string): never {
+  const steps = path.slice(0, depth).flat();
+  const place = steps.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('');
+  throw new TypeError(`Cannot store value${place}: it is ${reason}`);
+}
+
+const bare = (walk: Walk, copy: object): object => (walk.inheritsToJson ? Object.setPrototypeOf(copy, null) : copy);
+
+function tagged(walk: Walk, tag: string, content: unknown): object {
+  count(walk, tag.length + 5 + (typeof content === 'string' ? content.length : 0));
+  return bare(walk, { [tag]: content });
+}
+
+function enter(walk: Walk, container: object, depth: number): void {
+  const { ancestors } = walk;
+  for (let at = 0; at < depth; at++) if (ancestors[at] === container) reject(walk, depth, 'part of a cycle');
+  if (depth === DEPTH_MAX) reject(walk, depth, `nested beyond ${DEPTH_MAX} levels`);
+  ancestors[depth] = container;
+}
+
+function copyElements(walk: Walk, list: Iterable<unknown>, length: number, depth: number): object {
+  enter(walk, list, depth);
+  count(walk, 2 * length);
+  const copy = [...list];
+  for (let at = 0; at < copy.length; at++) {
+    walk.path[depth] = at;
+    const element = copyOf(walk, copy[at], depth + 1);
+    if (typeof element === 'object') copy[at] = element;
+  }
+  return bare(walk, copy);
+}
+
+function copyPairs(walk: Walk, map: Map<unknown, unknown>, depth: number): object {
+  enter(walk, map, depth);
+  count(walk, 6 * map.size);
+  const copyPair = (pair: unknown[], at: number) =>
+    [0, 1].map((side) => {
+      walk.path[depth] = [at, side];
+      return copyOf(walk, pair[side], depth + 1);
+    });
+  return bare(
+    walk,
+    Array.from(map, (pair, at) => bare(walk, copyPair(pair, at))),
+  );
+}
+
+function copyFields(walk: Walk, object: object, depth: number): object {
+  enter(walk, object, depth);
+  const copy: Record<string, unknown> = { ...object };
+  let hasMarks = false;
+  for (const name in copy) {
+    // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 removes only this form of the test from the loop
+    if (!Object.prototype.hasOwnProperty.call(copy, name)) continue;
+    walk.path[depth] = name;
+    count(walk, name.length + 4);
+    hasMarks ||= name[0] === '$';
+    const field = copyOf(walk, copy[name], depth + 1);
+    // It is an own property, so an assignment is safe for `__proto__` too.
+    if (typeof field === 'object') copy[name] = field;
+  }
+  return bare(walk, hasMarks ? Object.fromEntries(Object.entries(copy).map(escaped)) : copy);
+}
+
+const escaped = ([name, field]: [string, unknown]) => [name[0] === '$' ? `$${name}` : name, field];
+
+/** Copies a value into JSON's types. `JSON.stringify()` sees only that copy, so it runs no getter a second time. */
+function copyOf(walk: Walk, value: unknown, depth: number): unknown {
+  if (typeof value === 'string') count(walk, value.length + 2);
+  else if (typeof value === 'number' ? !Number.isFinite(value) || Object.is(value, -0) : typeof value !== 'boolean')
+    return value === null ? value : copyOther(walk, value, depth);
+  return value;
+}
+
+function copyOther(walk: Walk, value: unknown, depth: number): object {
+  const type = typeof value === 'object' ? typeName(value) : typeof value;
+  if (type === 'Object' && hasPlainPrototype(value)) return copyFields(walk, value as object, depth);
+  if (type === 'Array') return copyElements(walk, value as unknown[], (value as unknown[]).length, depth);
+  if (type === 'Set')
+    return tagged(walk, '$set', copyElements(walk, value as Set<unknown>, (value as Set<unknown>).size, depth));
+  if (type === 'Map') return tagged(walk, '$map', copyPairs(walk, value as Map<unknown, unknown>, depth));
+  if (type === 'number' || type === 'bigint') return tagged(walk, `$${type}`, Object.is(value, -0) ? '-0' : `${value}`);
+  if (type === 'undefined') return tagged(walk, '$undefined', true);
+  if (type === 'Date') return tagged(walk, '$date', new Date(value as Date).toJSON() ?? reject(walk, depth, 'an invalid Date'));
+  if (type === 'Uint8Array') {
+    checkValueSize((value as Uint8Array).length);
+    return tagged(walk, '$bytes', base64(value as Uint8Array));
+  }
+  const advice = 'toJSON' in Object(value) ? '. Store its toJSON()' : '';
+  reject(walk, depth, `of type ${(value as object).constructor?.name || type}${advice}`);
+}
 
 /** @throws TypeError with the path of an unsupported value */
 export function stringify(root: unknown): string {
-  const ancestors: unknown[] = [];
-  const path: (string | number)[] = [];
-  let json = '';
-  // Stops early, because shared references can make the text exponentially larger than the value.
-  function append(text: string): void {
-    json += text;
-    checkValueSize(json.length);
-  }
-  function reject(reason: string): never {
-    const steps = path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`));
-    throw new TypeError(`Cannot store value${steps.join('')}: it is ${reason}`);
-  }
-  function child(before: string, step: string | number, value: unknown): void {
-    append(before);
-    path.push(step);
-    write(value);
-    path.pop();
-  }
-  function container(value: unknown, type: string, open: string, children: Iterable<unknown>, close: string): void {
-    if (ancestors.includes(value)) reject('part of a cycle');
-    if (ancestors.push(value) > DEPTH_MAX) reject(`nested beyond ${DEPTH_MAX} levels`);
-    append(open);
-    let index = 0;
-    for (const each of children as Iterable<[string, unknown]>) {
-      const comma = index > 0 ? ',' : '';
-      if (type === 'Object') {
-        const name = each[0];
-        child(`${comma}${quoted(name[0] === '$' ? `$${name}` : name)}:`, name, each[1]);
-      } else if (type === 'Map') {
-        path.push(index);
-        child(`${comma}[`, 0, each[0]);
-        child(',', 1, each[1]);
-        append(']');
-        path.pop();
-      } else child(comma, index, each);
-      index++;
-    }
-    append(close);
-    ancestors.pop();
-  }
-  function write(value: unknown): void {
-    const type = typeof value === 'object' ? typeName(value) : typeof value;
-    if (typeof value === 'string') append(quoted(value));
-    else if (Object.is(value, -0)) append('{"$number":"-0"}');
-    else if (typeof value === 'boolean' || value === null || Number.isFinite(value)) append(`${value}`);
-    else if (type === 'number' || type === 'bigint') append(`{"$${type}":"${value}"}`);
-    else if (type === 'undefined') append('{"$undefined":true}');
-    else if (type === 'Date') append(`{"$date":"${new Date(value as Date).toJSON() ?? reject('an invalid Date')}"}`);
-    else if (type === 'Uint8Array') {
-      checkValueSize((value as Uint8Array).length);
-      append(`{"$bytes":"${base64(value as Uint8Array)}"}`);
-    } else if (type === 'Array') container(value, type, '[', value as unknown[], ']');
-    else if (type === 'Set') container(value, type, '{"$set":[', value as Set<unknown>, ']}');
-    else if (type === 'Map') container(value, type, '{"$map":[', value as Map<unknown, unknown>, ']}');
-    else if (isPlainObject(value)) container(value, type, '{', Object.entries(value), '}');
-    else
-      reject(
-        `of type ${(value as object).constructor?.name || type}${'toJSON' in Object(value) ? '. Store its toJSON()' : ''}`,
-      );
-  }
-  write(root);
+  const json = JSON.stringify(copyOf({ length: 0, ancestors: [], path: [], inheritsToJson: 'toJSON' in [] }, root, 0));
+  checkValueSize(json.length);
   return json;
 }
 
