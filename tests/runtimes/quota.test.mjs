@@ -2,10 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { compiled } from '../../scripts/lib/paths.mjs';
 import { BOTH_BACKENDS, inAllEngines, ONLY_CHROMIUM, serveSite } from '../support/browsers.mjs';
 import { block, createGate } from '../support/gate.mjs';
+import { packageRoot } from '../support/package.mjs';
 import { ID_TABLE } from '../support/storage.mjs';
 
 const script = (body) => ({ body, headers: { 'content-type': 'text/javascript' } });
@@ -36,13 +38,18 @@ async function callWorker(...message) {
   return data.value;
 }
 
+const chunks = join(packageRoot, 'dist', 'chunks');
+const indexedDbChunk = readdirSync(chunks).find((file) =>
+  /\bIndexedDbStorage = class\b/.test(readFileSync(join(chunks, file), 'utf8')),
+);
+
 const PAGES = {
   '/worker.js': script(`(${workerMain})()`),
   '/served.js': script(`import { Snowglobe } from '/dist/entries/browser.js';
     Snowglobe.serve(Snowglobe.open({ storage: 'opfs', clock: Date.now }), globalThis);`),
   '/steps.js': script(readFileSync(new URL('../support/full-storage.mjs', import.meta.url))),
   // The bundle exports the class under a generated name.
-  '/internals.js': script(`import * as chunk from '/dist/open-persistent.js';
+  '/internals.js': script(`import * as chunk from '/dist/chunks/${indexedDbChunk}';
     export const IndexedDbStorage = Object.values(chunk).find((value) => value?.name === 'IndexedDbStorage');
     export ${block}`),
 };

@@ -1,4 +1,4 @@
-// TextDecoder and TextEncoder, with a fallback to Node's. The bundler substitutes them for the globals (scripts/setup/script-build.mjs),
+// TextDecoder and TextEncoder, with a fallback to Node's. The bundler substitutes them for the globals (scripts/setup/bundles.mjs),
 // because jsdom in Jest has neither, and the wasm glue needs them at import time.
 
 const host = globalThis as Partial<Pick<typeof globalThis, 'TextDecoder' | 'TextEncoder'>>;

@@ -1,7 +1,7 @@
 // `snowglobe/core` responds as `snowglobe` does, or rejects the call with an error that names the full entry.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
@@ -36,8 +36,10 @@ test('it exports everything but the classes of the missing features', () => {
 test('its code calls no method of the engine that its module lacks', NEEDS_MODULE, () => {
   const read = (...path) => readFileSync(join(...path), 'utf8');
   const glue = read(coreGlue, 'snowglobe_wasm.js');
-  const files = ['index.js', 'life-cycle.js', 'open-persistent.js', 'tabs.js', 'unowned.js'];
-  const code = files.map((file) => read(packageRoot, 'dist', 'core', file)).join('');
+  const chunks = join(packageRoot, 'dist', 'core', 'chunks');
+  const code = readdirSync(chunks)
+    .map((file) => read(chunks, file))
+    .join('');
   const called = new Set([...code.matchAll(/\bengine\.(\w+)\(/g)].map(([, name]) => name));
   // These are in methods that only `db.cluster` and transfers call.
   assert.deepEqual([...called].filter((name) => !glue.includes(` ${name}(`)).sort(), ['observe', 'putLine', 'trace']);

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { build } from 'esbuild';
 import { packageRoot } from '../../support/package.mjs';
 
-/** The files that an entry reaches only through a dynamic import. */
+/** The names of the chunks that an entry reaches only through a dynamic import. */
 async function findLazyFiles(entry) {
   const { metafile } = await build({
     absWorkingDir: join(packageRoot, 'dist'),
@@ -24,7 +24,8 @@ async function findLazyFiles(entry) {
   for (const file of eager) {
     for (const { path, kind } of metafile.inputs[file].imports) if (kind === 'import-statement') eager.add(path);
   }
-  return Object.keys(metafile.inputs).filter((file) => !eager.has(file));
+  const lazy = Object.keys(metafile.inputs).filter((file) => !eager.has(file));
+  return lazy.map((file) => /([^/]+)-[\w-]{8}\.js$/.exec(file)[1]);
 }
 
 const found = {};
@@ -32,19 +33,19 @@ const lazyFiles = (entry) => (found[entry] ??= findLazyFiles(entry));
 
 test('the entry for browsers leaves nothing to a dynamic import', async () => {
   assert.deepEqual(await lazyFiles('entries/browser.js'), []);
-  assert.ok((await lazyFiles('entries/node.js')).includes('open-persistent.js'));
+  assert.ok((await lazyFiles('entries/node.js')).includes('storing'));
 });
 
 test('a Worker evaluates all code that it can use at start-up, where no CPU limit of a request can terminate it', async () => {
-  for (const folder of ['', 'core/']) assert.deepEqual(await lazyFiles(`${folder}entries/workerd.js`), [`${folder}tabs.js`]);
-  assert.deepEqual(await lazyFiles('sync-server-workerd.js'), ['tabs.js']);
+  for (const folder of ['', 'core/']) assert.deepEqual(await lazyFiles(`${folder}entries/workerd.js`), ['tabs']);
+  assert.deepEqual(await lazyFiles('sync-server-workerd.js'), ['tabs']);
 });
 
 test('only the entries for servers reach the code of followers, and only on first use', async () => {
   for (const folder of ['', 'core/']) {
-    assert.ok((await lazyFiles(`${folder}entries/node.js`)).includes(`${folder}followers.js`));
+    assert.ok((await lazyFiles(`${folder}entries/node.js`)).includes('followers'));
     // A static import would fail this build, which cannot resolve `node:net`.
     for (const entry of ['browser', 'workerd'])
-      assert.ok(!(await lazyFiles(`${folder}entries/${entry}.js`)).includes(`${folder}followers.js`));
+      assert.ok(!(await lazyFiles(`${folder}entries/${entry}.js`)).includes('followers'));
   }
 });

@@ -33,7 +33,7 @@ test('a missing script fails an opening or a job, and the next one succeeds', as
 
   renameSync(installed, moved);
   for (const db of databases) {
-    assert.match((await exportOf(db)).FailureMessage, /transfers\.js/);
+    assert.match((await exportOf(db)).FailureMessage, /transfers-[\w-]+\.js/);
     assert.equal(await add(db), 1);
   }
   renameSync(moved, installed);

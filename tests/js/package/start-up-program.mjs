@@ -32,7 +32,7 @@ const session = new (await import('node:inspector')).Session();
 const scripts = {};
 session.connect();
 session.on('Debugger.scriptParsed', ({ params: { url, length } }) => {
-  if (url.startsWith('file:') && url !== import.meta.url) scripts[url.split('/').at(-1)] = length;
+  if (url.startsWith('file:') && url !== import.meta.url) scripts[url] = length;
 });
 session.post('Debugger.enable');
 session.disconnect();

@@ -200,7 +200,7 @@ function pathOf(address: string): string {
 /** The folder of this package as stacks name it, which may differ from `import.meta.url`. */
 const ownFolder = (new Error('stack').stack ?? '')
   .split('\n')
-  .map((line) => locationIn(line)?.path.replace(/[^/]*$/, ''))
+  .map((line) => locationIn(line)?.path.replace(/(?:chunks\/)?[^/]*$/, ''))
   .find((folder) => folder !== undefined);
 
 const isOwn = (path: string): boolean => ownFolder !== undefined && path.startsWith(ownFolder);

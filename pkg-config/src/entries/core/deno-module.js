@@ -1,0 +1,4 @@
+// JavaScript, since TypeScript cannot parse this import.
+import source module from '../snowglobe_core_bg.wasm';
+
+export default module;
