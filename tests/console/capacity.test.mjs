@@ -71,6 +71,17 @@ test('capacity that is to move by itself does, until that is taken back', async 
   await page.close();
 });
 
+test('the default maximum of auto scaling is not below the capacity, also without reads', async () => {
+  const TableName = 'Written';
+  const ProvisionedThroughput = { ReadCapacityUnits: 25, WriteCapacityUnits: 5 };
+  await documents.send(new CreateTableCommand({ ...table, TableName, BillingMode: 'PROVISIONED', ProvisionedThroughput }));
+  await documents.put({ TableName, Item: { id: 'a' } });
+  const page = await open(`/table/${TableName}/capacity?mode=autoscaled`);
+  const maximum = (access) => page.getByRole('slider', { name: `Maximum ${access} capacity` }).inputValue();
+  assert.deepEqual([await maximum('read'), await maximum('write')], ['25', '10']);
+  await page.close();
+});
+
 test('a region in the browser plays its load again as well', async () => {
   const page = await open('/region?story=stale', { kind: 'browser' });
   await page.getByRole('button', { name: 'Generate load' }).click();

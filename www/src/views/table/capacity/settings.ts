@@ -42,11 +42,14 @@ export function textOf({ units, min, max, target }: Bounds): string {
   return [units, min, max, target].join('-');
 }
 
-/** Numbers that suit a load with so many units a second in its busiest minute. */
-export function suited(busiest: number): Bounds {
-  const units = Math.min(UNITS_MAX, Math.max(1, Math.ceil(busiest)));
-  const most = Math.min(UNITS_MAX, Math.max(1, Math.ceil(busiest / (TARGET.usual / 100))));
-  return { units, min: 1, max: Math.max(most, units), target: TARGET.usual };
+/** The lowest default of a maximum. Reads or writes without recorded traffic must be able to scale too. */
+const MAX_LEAST = 10;
+
+/** Numbers that suit a load with so many units a second in its busiest minute. The maximum is never below what is `provisioned` now. */
+export function suited(busiest: number, provisioned?: number): Bounds {
+  const units = provisioned ?? Math.min(UNITS_MAX, Math.max(1, Math.ceil(busiest)));
+  const needed = Math.min(UNITS_MAX, Math.ceil(busiest / (TARGET.usual / 100)));
+  return { units, min: 1, max: Math.max(MAX_LEAST, needed, units), target: TARGET.usual };
 }
 
 /** The capacity that is tried. */

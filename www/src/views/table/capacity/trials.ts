@@ -40,11 +40,7 @@ export function useTrials(
     const given = boundsIn(query, access, place.index);
     if (given !== undefined) return given;
     const units = access === 'read' ? place.units?.ReadCapacityUnits : place.units?.WriteCapacityUnits;
-    return {
-      ...suited(busiestOf(loadOf(place)?.[access] ?? [])),
-      ...(units !== undefined && { units }),
-      ...place.scaling[access],
-    };
+    return { ...suited(busiestOf(loadOf(place)?.[access] ?? []), units), ...place.scaling[access] };
   };
   const settingsOf = (place: Place) => ({ read: boundsOf(place, 'read'), write: boundsOf(place, 'write') });
   const others = modes.filter((mode) => mode !== 'onDemand');
