@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { source } from './support/source.mjs';
 
 const { differences, isSame, reversed, withDifferences } = await source('data/changes.ts');
+const { contrast } = await source('data/contrast.ts');
 const { creation, deletion, replacement, update } = await source('data/writes.ts');
 
 const table = { TableName: 'Film', KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }], AttributeDefinitions: [] };
@@ -45,6 +46,47 @@ test('what DynamoDB holds for equal is no difference', () => {
     [{ M: {} }, { M: { constructor: id } }],
   ])
     assert.ok(!isSame(one, other), JSON.stringify([one, other]));
+});
+
+test('versions that differ are shown with their difference', () => {
+  const S = (text) => ({ S: text });
+  const list = (...last) => ({ L: [...Array.from({ length: 50 }, (_, n) => ({ N: String(n) })), ...last] });
+  const long = 'x'.repeat(100);
+  for (const [versions, words] of [
+    [
+      [S('a'), S('b'), undefined],
+      ['a', 'b', '(not set)'],
+    ],
+    [
+      [{ N: '5' }, S('5')],
+      ['5 (Number)', '"5" (String)'],
+    ],
+    [
+      [{ NS: ['5'] }, { SS: ['5'] }],
+      ['{"NS":["5"]} (Number set)', '{"SS":["5"]} (String set)'],
+    ],
+    [
+      [{ SS: ['a, b'] }, { SS: ['b', 'a'] }],
+      ['{"SS":["a, b"]}', '{"SS":["a","b"]}'],
+    ],
+    [
+      [S('a\r\nb'), S('a\nb')],
+      ['"a\\r\\nb"', '"a\\nb"'],
+    ],
+    [
+      [S('a b'), S('a  b'), S('a\u200b b')],
+      ['"a b"', '"a \\u0020b"', '"a\\u200B b"'],
+    ],
+    [
+      [list(), list(S('theirs')), list(S('mine'))],
+      ['…,47,48,49]', '…,47,48,49,"theirs"]', '…,47,48,49,"mine"]'],
+    ],
+    [
+      [S(`a${long}a`), S(`b${long}a`), S(`a${long}b`)],
+      ['aa', 'ba', 'ab'].map(([first, last]) => `${first}${'x'.repeat(26)}…${'x'.repeat(9)}${last}`),
+    ],
+  ])
+    assert.deepEqual(contrast(versions, 27), words);
 });
 
 test('an update writes what differs, if it still is as it was', () => {

@@ -22,14 +22,14 @@ test('a stream is switched on, and shows each write with the item before and aft
   await press(page, 'Save view type');
   await page.getByText('No records in the last 24 hours.').waitFor();
   await documents.put({ TableName, Item: { id: 'a', votes: 1, note: 'kept' } });
-  await documents.put({ TableName, Item: { id: 'a', votes: 2, note: 'kept' } });
+  await documents.put({ TableName, Item: { id: 'a', votes: '1', note: 'kept' } });
   await documents.delete({ TableName, Key: { id: 'a' } });
   const records = page.getByRole('region', { name: 'Records' }).getByRole('listitem');
   await records.nth(2).waitFor();
   assert.deepEqual(await records.locator('.tag').allInnerTexts(), ['REMOVE', 'MODIFY', 'INSERT']);
-  assert.equal(await records.nth(1).locator('.brief').innerText(), 'votes 1 2');
+  assert.equal(await records.nth(1).locator('.brief').innerText(), 'votes 1 (Number) "1" (String)');
   await records.nth(1).locator('summary').press('Enter');
-  await records.nth(1).getByRole('row', { name: 'votes 1 2' }).waitFor();
+  await records.nth(1).getByRole('row', { name: 'votes 1 (Number) "1" (String)' }).waitFor();
   await records.nth(1).getByRole('row', { name: 'note kept kept' }).waitFor();
   await shot(page, 'stream');
 

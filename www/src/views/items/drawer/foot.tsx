@@ -1,7 +1,8 @@
 // What Save will do, why it has not done so, and the button itself.
-import { valueAt } from '../../../data/changes.js';
-import { valueWords } from '../../../data/item-words.js';
-import { isKvTable, pathLabel, storedKey } from '../../../data/kv.js';
+import type { Item } from '../../../backend/backend.js';
+import { type Difference, valueAt } from '../../../data/changes.js';
+import { contrast } from '../../../data/contrast.js';
+import { isKvTable, kvValueText, pathLabel, storedKey } from '../../../data/kv.js';
 import { visible } from '../../../data/plain-json.js';
 import { Keys } from '../../../parts/keyboard.js';
 import { note } from '../../../state/route.js';
@@ -56,9 +57,6 @@ function actionOf({ read, makesItem, movesItem, defect }: Editing): string {
 function Clashing({ editing, clash: { now, over }, onSave }: { editing: Editing; clash: Clash; onSave: () => void }) {
   if (now === undefined) return <Gone editing={editing} onSave={onSave} />;
   const { wanted } = editing;
-  // A key-value store may have moved the value between these two attributes.
-  const currentAt = (path: readonly string[]) =>
-    isKvTable(editing.table) && /^(val|doc)$/.test(path.join('.')) ? (now['val'] ?? now['doc']) : valueAt(now, path);
   const takeTheirs = () =>
     editing.rebase(
       now,
@@ -81,12 +79,12 @@ function Clashing({ editing, clash: { now, over }, onSave }: { editing: Editing;
           </tr>
         </thead>
         <tbody>
-          {over.map(({ path, was, wanted: mine }) => (
-            <tr key={path.join('\n')}>
-              <th>{visible(pathLabel(editing.table, path))}</th>
-              <td>{valueWords(was)}</td>
-              <td>{valueWords(currentAt(path))}</td>
-              <td>{valueWords(mine)}</td>
+          {over.map((difference) => (
+            <tr key={JSON.stringify(difference.path)}>
+              <th>{visible(pathLabel(editing.table, difference.path))}</th>
+              {contrast(versionsOf(editing, difference, now), CLASH_LENGTH).map((words, column) => (
+                <td key={column}>{words}</td>
+              ))}
             </tr>
           ))}
         </tbody>
@@ -101,6 +99,15 @@ function Clashing({ editing, clash: { now, over }, onSave }: { editing: Editing;
       </div>
     </footer>
   );
+}
+
+const CLASH_LENGTH = 60;
+
+/** The original, the current and the edited value of an attribute. */
+function versionsOf({ table, read, item }: Editing, { path, was, wanted }: Difference, now: Item) {
+  if (!isKvTable(table) || !/^(val|doc)$/.test(path.join('.'))) return [was, valueAt(now, path), wanted];
+  // A key-value store may have moved the value between these two attributes.
+  return [read.value ?? {}, now, item.value].map((one) => ((one['val'] ?? one['doc']) ? { S: kvValueText(one) } : undefined));
 }
 
 function Gone({ editing, onSave }: { editing: Editing; onSave: () => void }) {

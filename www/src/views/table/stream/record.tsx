@@ -1,4 +1,6 @@
 import { formatJson } from '../../../backend/json.js';
+import { isSame } from '../../../data/changes.js';
+import { contrast } from '../../../data/contrast.js';
 import { cellText, visible } from '../../../data/plain-json.js';
 import { keyOf, type TableDescription, valueIn } from '../../../data/table.js';
 import { timeOfDay } from '../../../data/words.js';
@@ -7,6 +9,7 @@ import type { StreamRecord } from './records.js';
 
 const TONES = { INSERT: 'leaf', MODIFY: 'ice', REMOVE: 'coral' } as const;
 const BRIEFLY = 3;
+const BRIEF_LENGTH = 24;
 
 /** One record: what has changed in a line, and the item before and after when it is opened. */
 export function Record({ table, record }: { table: TableDescription; record: StreamRecord }) {
@@ -14,13 +17,11 @@ export function Record({ table, record }: { table: TableDescription; record: Str
   const { Keys, OldImage = {}, NewImage = {} } = dynamodb;
   const key = keyOf(table, Keys);
   const names = [...new Set([...Object.keys(OldImage), ...Object.keys(NewImage)])].filter((name) => !Object.hasOwn(Keys, name));
-  const textsOf = (name: string) => [cellText(valueIn(OldImage, name)), cellText(valueIn(NewImage, name))] as const;
+  const textsOf = (name: string, longest = Number.POSITIVE_INFINITY) =>
+    contrast([valueIn(OldImage, name), valueIn(NewImage, name)], longest, '');
   // What comes from one image alone says nothing about a change.
   const hasBoth = dynamodb.OldImage !== undefined && dynamodb.NewImage !== undefined;
-  const changed = names.filter((name) => {
-    const [before, after] = textsOf(name);
-    return before !== after;
-  });
+  const changed = names.filter((name) => !isSame(valueIn(OldImage, name), valueIn(NewImage, name)));
   return (
     <li>
       <details>
@@ -33,7 +34,7 @@ export function Record({ table, record }: { table: TableDescription; record: Str
           <span class="brief">
             {hasBoth &&
               changed.slice(0, BRIEFLY).map((name) => {
-                const [before, after] = textsOf(name);
+                const [before, after] = textsOf(name, BRIEF_LENGTH);
                 return (
                   <span key={name}>
                     {visible(name)} {before !== '' && <del>{before}</del>} {after !== '' && <ins>{after}</ins>}
@@ -55,7 +56,7 @@ export function Record({ table, record }: { table: TableDescription; record: Str
             {names.map((name) => {
               const [before, after] = textsOf(name);
               return (
-                <tr key={name} data-changed={hasBoth && before !== after}>
+                <tr key={name} data-changed={hasBoth && changed.includes(name)}>
                   <th scope="row">{visible(name)}</th>
                   <td>{before}</td>
                   <td>{after}</td>
