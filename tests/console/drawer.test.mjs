@@ -344,12 +344,12 @@ test('a text that is no item is told of by its line, and nothing is saved', asyn
 test('C15: characters that turn a text round are shown as codes, and stay what they are', async () => {
   const turned = '\u202Eevil.exe\u0085\r\n';
   const drawer = await Drawer.open({ id: 'turned', file: turned, note: 'n' });
-  const coded = drawer.field('file, JSON-escaped');
-  assert.equal(await coded.inputValue(), '"\\u202Eevil.exe\\u0085\\r\\n"');
-  await coded.fill('"\\u202Eevil.exe\\u0085\\r\\n!"');
+  assert.equal(await drawer.field('file').inputValue(), '‹U+202E›evil.exe‹U+0085›‹CR›\n');
+  await drawer.field('file').press('Control+End');
+  await drawer.page.keyboard.type(' say "hi" to C:\\new');
   await drawer.save();
   await drawer.told(/^Saved/);
-  assert.equal((await noteOf('turned')).file, `${turned}!`);
+  assert.equal((await noteOf('turned')).file, `${turned} say "hi" to C:\\new`);
   assert.doesNotMatch(await drawer.text(), /[\u202E\u0085]/);
   await drawer.close();
 });

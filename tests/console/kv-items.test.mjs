@@ -98,7 +98,9 @@ test('a draft that the store cannot hold is rejected with the reason', () => {
     [{ val, pk: S('flags/'), sk: S('new') }, /Put the whole key in sk/],
     [{ value: val }, /value: in JSON, this attribute is called val/],
     [{ val, ttl: N(1) }, /ttl: the store does not keep/],
-    [{ val, expiresMs: S('tomorrow') }, /whole number \(N\) of milliseconds/],
+    [{ val, expiresMs: S('tomorrow') }, /expiry: enter a time/],
+    [{ val, expiresMs: S('2091-02-31') }, /expiry: enter a time/],
+    [{ val, expiresMs: S('2091-13-01') }, /expiry: enter a time/],
     [{ val, expires: N(4e12) }, /whole number \(N\) of seconds/],
     [{ val, expiresMs: N(4e9) }, /1970.* is in the past/],
     [{ val, expiresMs: N(4e12), expires: N(5e9) }, /different times/],
@@ -122,6 +124,8 @@ test('an edit of either attribute of the expiry takes effect', () => {
   assert.deepEqual(kvItem(expiring(5e12), base), expiring(5e12, 5e9));
   assert.deepEqual(kvItem(expiring(4e12 + 1), base), plain);
   assert.deepEqual(kvItem(expiring(undefined, 4e9 + 1), base), plain);
+  const midnight = new Date(2091, 0, 31).getTime();
+  assert.deepEqual(kvItem({ ...base, expiresMs: S('2091-01-31') }, base), expiring(midnight, midnight / 1_000));
   // Hand-written items keep the expiry that they had.
   for (const item of [expiring(undefined, 4e9), expiring(4e12), expiring(4e12, 7)])
     assert.deepEqual(kvItem(item, item), expiring(4e12, 4e9));

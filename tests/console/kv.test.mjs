@@ -80,8 +80,9 @@ test("the editor uses the grid's names, and hides what saving derives", async ()
   await drawer.press('Add attribute');
   await page.keyboard.type('expiry');
   await page.keyboard.press('Enter');
-  await drawer.field('Type of expiry').selectOption('N');
-  await drawer.field('expiry').fill('4000000000000');
+  await drawer.says('expiry: enter a time, such as 2031-01-31');
+  await page.keyboard.type('2096-10-02T07:06:40Z');
+  await drawer.says(/with the expiry \d Oct 2096/);
   await drawer.save();
   await drawer.told('Saved named: expiry');
   assert.equal((await kv.entry('named')).expiresMs, 4e12);

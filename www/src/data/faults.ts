@@ -21,6 +21,8 @@ export type Type = keyof typeof TYPES;
 
 const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 const BASE64 = /^(?:[A-Za-z\d+/]{4})*(?:[A-Za-z\d+/]{2}==|[A-Za-z\d+/]{3}=)?$/;
+const LONE_SURROGATE = /\p{Cs}/u;
+const NOT_UNICODE = 'half of a surrogate pair, which is not valid Unicode';
 
 const DIGITS_MAX = 38;
 /** The powers of ten that the first digit of a number may stand for. */
@@ -47,7 +49,7 @@ export function faultOf(value: AttributeValue, path: readonly string[] = []): Fa
   if (entries.length !== 1 || !Object.hasOwn(TYPES, type)) return says('an attribute needs one type, such as {"S": "text"}');
   switch (type as Type) {
     case 'S':
-      return typeof content === 'string' ? undefined : says('a string (S) needs quotation marks');
+      return typeof content === 'string' ? memberFault('S', content, says) : says('a string (S) needs quotation marks');
     case 'BOOL':
       return typeof content === 'boolean' ? undefined : says('BOOL is true or false');
     case 'NULL':
@@ -67,6 +69,7 @@ export function faultOf(value: AttributeValue, path: readonly string[] = []): Fa
 function faultIn(entries: readonly (readonly [string, AttributeValue])[], path: readonly string[]): Fault | undefined {
   for (const [name, value] of entries) {
     if (name === '') return { path, words: 'an attribute has no name' };
+    if (LONE_SURROGATE.test(name)) return { path, words: `a name has ${NOT_UNICODE}` };
     const fault = faultOf(value, [...path, name]);
     if (fault !== undefined) return fault;
   }
@@ -75,6 +78,7 @@ function faultIn(entries: readonly (readonly [string, AttributeValue])[], path: 
 
 function memberFault(type: 'S' | 'N' | 'B', member: unknown, says: Says): Fault | undefined {
   if (typeof member !== 'string') return says(`${type} needs quotation marks`);
+  if (type === 'S' && LONE_SURROGATE.test(member)) return says(`the string has ${NOT_UNICODE}`);
   if (type === 'N' && !NUMBER.test(member))
     return says(member === '' ? 'a number is missing' : `${member.slice(0, 40)} is not a number`);
   const unfit = type === 'N' ? numberFault(member) : undefined;

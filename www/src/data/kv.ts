@@ -16,6 +16,7 @@ import { comparableNumber, type Difference, isSame, isSameItem, withAttribute, w
 import { isNumber } from './order.js';
 import { cellText, itemOf, visible } from './plain-json.js';
 import { definedType, keyOf, type TableDescription } from './table.js';
+import { parseTime, TIME_EXAMPLES } from './time.js';
 import { branchesOf, typeOfValue } from './tree.js';
 import { dateAndTime } from './words.js';
 
@@ -156,10 +157,12 @@ function editedExpiry(draft: Item, base: Item): number | undefined {
   const edited = names.filter((name) => !isSame(draft[name], base[name]));
   const [name, other] = (edited.length > 0 ? edited : names).filter((one) => draft[one] !== undefined);
   if (name === undefined) return undefined;
-  const ms = timeIn(draft[name], name);
+  const ms = draftTime(draft[name], name);
   if (ms === undefined || ms > Date.now() + EXPIRY_AHEAD_MS_MAX)
     throw new Error(
-      `${kvLabel(name)}: it must be a whole number (N) of ${name === 'expires' ? 'seconds' : 'milliseconds'} since 1970`,
+      name === 'expires'
+        ? 'expires: it must be a whole number (N) of seconds since 1970'
+        : `expiry: enter a time, such as ${TIME_EXAMPLES}, or whole milliseconds since 1970`,
     );
   if (edited.length > 0 && other !== undefined && !hasOneExpiry(draft))
     throw new Error('expiry and expires are different times. Remove one of them');
@@ -240,6 +243,12 @@ export function timeIn(value: AttributeValue | undefined, name: string): number 
   if (!Object.hasOwn(EXPIRY_UNITS, name) || !Number.isInteger(units)) return undefined;
   const ms = units * EXPIRY_UNITS[name as keyof typeof EXPIRY_UNITS];
   return Number.isNaN(new Date(ms).getTime()) ? undefined : ms;
+}
+
+/** Like `timeIn`, but in a draft the expiry can also be a date in a string. */
+export function draftTime(value: AttributeValue | undefined, name: string): number | undefined {
+  const date = name === 'expiresMs' ? value?.['S'] : undefined;
+  return timeIn(typeof date === 'string' ? { N: String(parseTime(date)) } : value, name);
 }
 
 /** The text of `doc`, indented or compact. Numbers keep their digits, and invalid JSON is returned unchanged. */

@@ -1,4 +1,5 @@
 // An attribute value as a tree: what it holds, and the same value with something else in one place.
+import { base64 } from '../../../pkg-config/src/base/bytes.js';
 import type { AttributeValue, Item } from '../backend/backend.js';
 import { withAttribute } from './changes.js';
 import type { Type } from './faults.js';
@@ -51,17 +52,18 @@ export function renamed(map: AttributeValue, name: string, next: string): Attrib
 
 /** What a value becomes in another type. What that cannot hold is gone. */
 export function converted(value: AttributeValue, type: Type): AttributeValue {
+  const from = typeOfValue(value);
+  if (from === type) return value;
   const held = branchesOf(value);
-  const text = held.length > 0 ? '' : typeOfValue(value) === 'NULL' ? '' : String(Object.values(value)[0]);
+  const isHolder = from === 'M' || from === 'L' || memberType(from) !== undefined;
+  const text = isHolder || from === 'NULL' ? '' : String(value[from]);
   switch (type) {
     case 'S':
-      return { S: held.length > 0 ? cellText(value) : text };
+      return { S: isHolder ? cellText(value) : text };
     case 'N':
       return { N: text.trim() };
     case 'B':
-      return {
-        B: typeOfValue(value) === 'S' ? new TextEncoder().encode(text.slice(0, 50_000)).toBase64() : '',
-      };
+      return { B: base64(new TextEncoder().encode(text)) };
     case 'BOOL':
       return { BOOL: text === 'true' };
     case 'NULL':
@@ -69,7 +71,7 @@ export function converted(value: AttributeValue, type: Type): AttributeValue {
     case 'M':
       return { M: Object.fromEntries(held) };
     case 'L':
-      return { L: held.length > 0 ? held.map(([, one]) => one) : typeOfValue(value) === 'NULL' ? [] : [value] };
+      return { L: isHolder || from === 'NULL' ? held.map(([, one]) => one) : [value] };
     default: {
       const one = memberType(type) as 'S' | 'N' | 'B';
       const members = held.length > 0 ? held.map(([, member]) => member) : [value];

@@ -2,6 +2,7 @@
 import { formatDoc, groupOf, isKvTable, KV_ATTRIBUTES } from '../../../data/kv.js';
 import { isNumber } from '../../../data/order.js';
 import type { TableDescription } from '../../../data/table.js';
+import { parseTime, TIME_EXAMPLES } from '../../../data/time.js';
 import { type Clause, type Condition, isGroup, type Misspelling, type Written } from './clauses.js';
 import { type Line, read } from './terms.js';
 
@@ -41,16 +42,9 @@ function storedClause(condition: Condition, misspellings: Misspelling[]): Clause
   const stored = { ...condition, name, label };
   if (label === 'value') return valueClause(stored);
   if (label === 'key') return stored;
-  const times = condition.values.map(({ text }) => timeOf(text));
-  if (times.some(Number.isNaN))
-    misspellings.push({ from, to, advice: 'expiry requires a time, such as 2030-01-31 or 2030-01-31T18:00' });
+  const times = condition.values.map(({ text }) => parseTime(text));
+  if (times.some(Number.isNaN)) misspellings.push({ from, to, advice: `expiry requires a time, such as ${TIME_EXAMPLES}` });
   return { ...stored, values: times.map((ms) => ({ text: String(ms), isQuoted: false })), isNumeric: true };
-}
-
-/** Epoch milliseconds, or an ISO date. Without a zone it is local, as in the grid. */
-function timeOf(text: string): number {
-  if (isNumber(text)) return Number(text);
-  return /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text.length === 10 ? `${text}T00:00` : text) : Number.NaN;
 }
 
 /** A value is in `val`, or else as JSON in `doc`. */

@@ -3,7 +3,8 @@ import { Component, type TargetedKeyboardEvent } from 'preact';
 import { useState } from 'preact/hooks';
 import type { AttributeValue } from '../../../backend/backend.js';
 import { TYPES, type Type } from '../../../data/faults.js';
-import { timeIn } from '../../../data/kv.js';
+import { toFieldText } from '../../../data/field-text.js';
+import { draftTime } from '../../../data/kv.js';
 import { visible } from '../../../data/plain-json.js';
 import { branchesOf, converted, memberType, typeOfValue } from '../../../data/tree.js';
 import { amount, dateAndTime } from '../../../data/words.js';
@@ -12,7 +13,9 @@ import { isCommand, keyOf } from '../../../parts/keyboard.js';
 import { supports } from '../../../state/target.js';
 import { DocField } from './doc-field.js';
 import { misnamedWords } from './editing.js';
+import { ExpiryField } from './expiry-field.js';
 import { Branches, markOf, type Trunk } from './tree.js';
+import { typedText } from './typed-text.js';
 import { ValueField } from './value-field.js';
 
 /** A list of more entries, or deeper than this, is opened by whoever wants to see it. */
@@ -58,11 +61,12 @@ function BranchContent({ trunk, within, path, value }: BranchProps) {
   const isLocked = isKey || !supports('writes');
   const isKvAttribute = trunk.isKv && path.length === 1;
   const isJson = isKvAttribute && name === 'doc' && type === 'S';
-  const isFixed = isLocked || isJson || memberType(within) !== undefined;
+  const isTime = isKvAttribute && name === 'expiresMs' && (type === 'N' || type === 'S');
+  const isFixed = isLocked || isJson || isTime || memberType(within) !== undefined;
   const words = labelOf(trunk.label(path));
   const mark = trunk.marks.get(markOf(path));
   const misnamed = trunk.misnamed.get(markOf(path));
-  const expiry = isKvAttribute ? timeIn(value, name) : undefined;
+  const expiry = isKvAttribute ? draftTime(value, name) : undefined;
   const change = (next: Type) => {
     if (next === 'M' || next === 'L' || memberType(next) !== undefined) setOpen(true);
     trunk.set(path, converted(value, next));
@@ -70,9 +74,9 @@ function BranchContent({ trunk, within, path, value }: BranchProps) {
   return (
     <>
       <div class="branch" style={{ '--depth': path.length - 1 }} data-changed={mark === true || (mark === false && !isOpen)}>
-        <Name trunk={trunk} within={within} path={path} isKey={isKey} />
+        <Name key={trunk.draft} trunk={trunk} within={within} path={path} isKey={isKey} />
         <span class="type">
-          {isJson ? 'JSON' : type}
+          {isJson ? 'JSON' : isTime ? 'Time' : type}
           {!isFixed && (
             <select
               aria-label={`Type of ${words}`}
@@ -99,10 +103,12 @@ function BranchContent({ trunk, within, path, value }: BranchProps) {
           </button>
         ) : isJson ? (
           <DocField json={value['S'] as string} onInput={(json) => trunk.set(path, { S: json })} />
+        ) : isTime ? (
+          <ExpiryField value={value} onInput={(next) => trunk.set(path, next)} />
         ) : (
           <ValueField label={words} value={value} onInput={(next) => trunk.set(path, next)} />
         )}
-        {expiry !== undefined && <small class="date">{dateAndTime(expiry)}</small>}
+        {expiry !== undefined && <small class="remark">{dateAndTime(expiry)}</small>}
         {misnamed !== undefined && <small class="problem">{misnamedWords(misnamed)}</small>}
         {!isLocked && (
           <button type="button" class="bare remove" aria-label={`Remove ${words}`} onClick={() => trunk.set(path, undefined)}>
@@ -118,6 +124,8 @@ function BranchContent({ trunk, within, path, value }: BranchProps) {
 function Name({ trunk, within, path, isKey }: Omit<BranchProps, 'value'> & { isKey: boolean }) {
   const name = path.length === 1 ? trunk.label(path) : (path.at(-1) ?? '');
   const misnamed = trunk.misnamed.get(markOf(path));
+  // The attribute is renamed when its field is left. Until then, the item can be drawn again.
+  const [typed, setTyped] = useState<string>();
   if (isKey || !supports('writes') || within !== 'M' || name.length > NAME_MAX)
     return (
       <span class="name">
@@ -125,16 +133,19 @@ function Name({ trunk, within, path, isKey }: Omit<BranchProps, 'value'> & { isK
         {labelOf(name)}
       </span>
     );
-  const rename = ({ currentTarget: { value } }: { readonly currentTarget: HTMLInputElement }) =>
-    value === (misnamed ?? name) ? misnamed === undefined : trunk.rename(path, value);
+  const rename = ({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => {
+    const next = typedText(currentTarget);
+    setTyped(undefined);
+    return next === (misnamed ?? name) ? misnamed === undefined : trunk.rename(path, next);
+  };
   const press = (event: TargetedKeyboardEvent<HTMLInputElement>) => {
     // Who saves has not left the field yet.
     if (isCommand(event) && keyOf(event) === 's') rename(event);
     if (event.key !== 'Enter') return;
     // The same key would break a line in the field that gets the focus.
     event.preventDefault();
-    const { value, parentElement } = event.currentTarget;
-    const tree = parentElement?.closest('.tree');
+    const value = typedText(event.currentTarget);
+    const tree = event.currentTarget.closest('.tree');
     if (!rename(event)) return;
     // Whoever has named something goes on with its value, which is drawn before the next key.
     const label = labelOf(trunk.label([...path.slice(0, -1), value]));
@@ -146,7 +157,8 @@ function Name({ trunk, within, path, isKey }: Omit<BranchProps, 'value'> & { isK
       aria-label={`Name of ${labelOf(trunk.label(path))}`}
       aria-invalid={misnamed !== undefined}
       title={visible(name)}
-      value={misnamed ?? name}
+      value={toFieldText(typed ?? misnamed ?? name, true)}
+      onInput={(event) => setTyped(typedText(event.currentTarget))}
       onBlur={rename}
       onKeyDown={press}
     />

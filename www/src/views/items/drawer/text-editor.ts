@@ -13,9 +13,10 @@ import {
   type syntaxTree,
 } from '@codemirror/language';
 import { lintGutter, setDiagnostics } from '@codemirror/lint';
-import { EditorState } from '@codemirror/state';
+import { EditorState, Transaction } from '@codemirror/state';
 import { drawSelection, EditorView, highlightActiveLine, keymap, lineNumbers } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
+import { commonLength } from '../../../data/contrast.js';
 
 const COLOURS = HighlightStyle.define([
   { tag: tags.propertyName, color: 'var(--text)', fontWeight: '600' },
@@ -63,10 +64,15 @@ export class TextEditor {
     this.#view = new EditorView({ parent, state: EditorState.create({ doc: text, extensions }) });
   }
 
-  /** Shows another text. It is nobody's input. */
+  /** Shows another text. It is nobody's input, so it cannot be undone, and the caret stays if its place is unchanged. */
   show(text: string): void {
+    const old = this.#view.state.doc.toString();
+    const from = commonLength(old, text);
+    let tail = 0;
+    while (from + tail < Math.min(old.length, text.length) && old.at(-1 - tail) === text.at(-1 - tail)) tail += 1;
+    const changes = { from, to: old.length - tail, insert: text.slice(from, text.length - tail) };
     this.#isQuiet = true;
-    this.#view.dispatch({ changes: { from: 0, to: this.#view.state.doc.length, insert: text } });
+    this.#view.dispatch({ changes, annotations: Transaction.addToHistory.of(false) });
     this.#isQuiet = false;
   }
 

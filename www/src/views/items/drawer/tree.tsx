@@ -14,6 +14,8 @@ const SHOWN = 100;
 
 /** What the branches of a tree have in common. */
 export interface Trunk {
+  /** The name of the item's draft. */
+  readonly draft: string;
   readonly keys: readonly string[];
   /** True for an item of a key-value store. */
   readonly isKv: boolean;
@@ -76,7 +78,7 @@ function trunkOf(editing: Editing): Trunk {
     return !isTaken;
   };
   const label: Trunk['label'] = (path) => pathLabel(table, path);
-  return { keys: keyNamesOf(table), isKv, label, marks, misnamed: editing.misnamed.peek(), set, rename };
+  return { draft: editing.name, keys: keyNamesOf(table), isKv, label, marks, misnamed: editing.misnamed.peek(), set, rename };
 }
 
 /** Names that cannot be given are typed anew, or go with their attribute. */

@@ -1,9 +1,9 @@
 // The field for one text, number, binary or truth.
-import { useState } from 'preact/hooks';
 import type { AttributeValue } from '../../../backend/backend.js';
 import { faultOf } from '../../../data/faults.js';
-import { visible } from '../../../data/plain-json.js';
+import { firstPlaceholder, toFieldText } from '../../../data/field-text.js';
 import { supports } from '../../../state/target.js';
+import { typedText } from './typed-text.js';
 
 interface ValueFieldProps {
   readonly label: string;
@@ -27,18 +27,17 @@ export function ValueField({ label, value, onInput }: ValueFieldProps) {
         {String(content)}
       </label>
     );
-  if (type === 'S') return <TextField label={label} text={content as string} onInput={(text) => onInput({ S: text })} />;
+  if (type !== 'N') return <TextField label={label} value={value} onInput={onInput} />;
   return (
     <input
       class="value"
       aria-label={label}
       aria-invalid={faultOf(value) !== undefined}
-      inputMode={type === 'N' ? 'decimal' : 'text'}
-      placeholder={type === 'B' ? 'Base64' : ''}
+      inputMode="decimal"
       spellcheck={false}
       readOnly={!supports('writes')}
       value={content as string}
-      onInput={(event) => onInput({ [type]: event.currentTarget.value })}
+      onInput={(event) => onInput({ N: event.currentTarget.value })}
     />
   );
 }
@@ -48,47 +47,35 @@ const ROWS = 8;
 /** The browser takes seconds to fit a field to a text of many pages. */
 const LONG = 2_000;
 
-/** Fields turn `\r` into `\n`, and characters that hide or turn others cannot be seen: such a text is edited as JSON writes it. */
-function isCoded(text: string): boolean {
-  return text.includes('\r') || visible(text) !== text;
-}
-
-function TextField({ label, text, onInput }: { label: string; text: string; onInput: (text: string) => void }) {
-  const [isInCode] = useState(() => isCoded(text));
-  const [unread, setUnread] = useState<string>();
-  const shown = unread ?? (isInCode ? visible(JSON.stringify(text)) : text);
+/** A string, or a binary in Base64. It has no state, because the next item that is opened gets the same field. */
+function TextField({ label, value, onInput }: ValueFieldProps) {
+  const isBinary = 'B' in value;
+  const text = (value['S'] ?? value['B']) as string;
+  const shown = toFieldText(text);
+  const placeholder = firstPlaceholder(shown);
   const isLong = shown.length > LONG;
-  const read = (typed: string) => {
-    const next = isInCode ? textOf(typed) : typed;
-    setUnread(next === undefined ? typed : undefined);
-    if (next !== undefined) onInput(next);
-  };
+  // Many tools wrap Base64 in lines.
+  const read = (typed: string) => onInput(isBinary ? { B: typed.replace(/\s/g, '') } : { S: typed });
   const press = (event: KeyboardEvent) => {
     // A text of one line stays so, unless somebody means it.
     if (event.key === 'Enter' && !event.shiftKey && !text.includes('\n')) event.preventDefault();
   };
   return (
-    <textarea
-      class="value"
-      aria-label={isInCode ? `${label}, JSON-escaped` : label}
-      aria-invalid={unread !== undefined}
-      placeholder="empty"
-      data-long={isLong}
-      rows={isLong ? ROWS : Math.min(ROWS, shown.split('\n', ROWS).length)}
-      spellcheck={false}
-      readOnly={!supports('writes')}
-      value={shown}
-      onInput={(event) => read(event.currentTarget.value)}
-      onKeyDown={press}
-    />
+    <>
+      <textarea
+        class="value"
+        aria-label={label}
+        aria-invalid={faultOf(value) !== undefined}
+        placeholder={isBinary ? 'Base64' : 'empty'}
+        data-long={isLong}
+        rows={isLong ? ROWS : Math.min(ROWS, shown.split('\n', ROWS).length)}
+        spellcheck={false}
+        readOnly={!supports('writes')}
+        value={shown}
+        onInput={(event) => read(typedText(event.currentTarget))}
+        onKeyDown={press}
+      />
+      {placeholder !== undefined && <small class="remark">{placeholder} stands for one character</small>}
+    </>
   );
-}
-
-function textOf(typed: string): string | undefined {
-  try {
-    const text: unknown = JSON.parse(typed);
-    return typeof text === 'string' ? text : undefined;
-  } catch {
-    return undefined;
-  }
 }
