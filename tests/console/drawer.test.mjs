@@ -131,7 +131,9 @@ test('C4: several deleted items can be taken back', async () => {
   await drawer.told('Deleted 30 items');
   assert.equal((await documents.query(many)).Count, 0);
   await documents.put({ TableName, Item: { id: 'many', at: 7, note: 'new' } });
-  await drawer.undo(/1 item has been recreated since. The others were restored/);
+  await drawer.undo(/1 item has been changed since: many · 7. Nothing was undone/);
+  assert.equal((await documents.query(many)).Count, 1);
+  await drawer.undo(/^Undone for 29 of 30 items/);
   const back = (await documents.query(many)).Items;
   assert.deepEqual(back, items.toSpliced(7, 1, { id: 'many', at: 7, note: 'new' }));
   await drawer.close();

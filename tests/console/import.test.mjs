@@ -326,7 +326,8 @@ test('an import shows what becomes of each item, and can be taken back', async (
   assert.deepEqual((await noteOf('c')).note, '=1+1');
   await documents.put({ TableName, Item: { id: 'c', at: 1, note: 'changed since' } });
   await page.getByRole('button', { name: /^Undo/ }).click();
-  await page.getByTestId('notice').filter({ hasText: '1 item has been changed since. The others were restored' }).waitFor();
+  await page.getByRole('button', { name: 'Undo the other 2 items' }).click();
+  await page.getByTestId('notice').filter({ hasText: 'Undone for 2 of 3 items' }).waitFor();
   assert.deepEqual([await noteOf('a'), await noteOf('b'), (await noteOf('c')).note], [undefined, old, 'changed since']);
   await page.close();
 });

@@ -42,10 +42,12 @@ test('a question is answered with Query or Scan, and the index that it lacks is 
   assert.equal(index.ItemCount > 0, true);
 
   await button(page, 'Delete the index ByDistributorImdbRating').click();
+  await button(page, 'Delete index').click();
   await line(page, 'ByDistributorImdbRating').waitFor({ state: 'detached' });
   await page.getByTestId('notice').getByRole('button', { name: 'Undo' }).click();
   await line(page, 'ByDistributorImdbRating').getByRole('link', { name: 'Items' }).waitFor();
   await button(page, 'Delete the index ByDistributorImdbRating').click();
+  await button(page, 'Delete index').click();
   await line(page, 'ByDistributorImdbRating').waitFor({ state: 'detached' });
   await page.close();
 });

@@ -12,7 +12,12 @@ export type Document = Record<string, unknown>;
 
 /** A service's refusal: its name and its own sentence. */
 export class ServiceError extends Error {
-  constructor(name: string, message: string) {
+  constructor(
+    name: string,
+    message: string,
+    /** The HTTP status. */
+    readonly status = 400,
+  ) {
     super(message);
     this.name = name;
   }

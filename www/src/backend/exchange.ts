@@ -29,5 +29,5 @@ export function answer(text: string, status: number): Document {
   const body = parseBody(text, status);
   if (status === 200) return body;
   const type = String(body['__type'] ?? 'UnknownError');
-  throw new ServiceError(type.slice(type.lastIndexOf('#') + 1), String(body['message'] ?? body['Message'] ?? ''));
+  throw new ServiceError(type.slice(type.lastIndexOf('#') + 1), String(body['message'] ?? body['Message'] ?? ''), status);
 }

@@ -19,6 +19,7 @@ export interface TableDescription {
   readonly TableClassSummary?: { readonly TableClass: string };
   readonly StreamSpecification?: { readonly StreamEnabled: boolean; readonly StreamViewType?: string };
   readonly LatestStreamArn?: string;
+  readonly Replicas?: readonly object[];
 }
 
 export interface KeyElement {
@@ -34,6 +35,8 @@ export interface IndexDescription {
   readonly KeySchema: readonly KeyElement[];
   readonly Projection: { readonly ProjectionType: string; readonly NonKeyAttributes?: readonly string[] };
   readonly ProvisionedThroughput?: { readonly ReadCapacityUnits: number; readonly WriteCapacityUnits: number };
+  readonly OnDemandThroughput?: object;
+  readonly WarmThroughput?: { readonly ReadUnitsPerSecond: number; readonly WriteUnitsPerSecond: number };
 }
 
 export interface VectorIndexDescription extends Omit<IndexDescription, 'KeySchema' | 'ProvisionedThroughput'> {

@@ -22,9 +22,9 @@ export function creation(table: TableDescription, item: Item): Write {
 
 /**
  * Makes `after` of `before` by writing only what differs, if that still is as it was. Undefined if no expression can say it: then there is
- * `replacement`.
+ * `replacement`. With `comparesAll`, the other attributes must be unchanged too.
  */
-export function update(table: TableDescription, before: Item, after: Item): Write | undefined {
+export function update(table: TableDescription, before: Item, after: Item, comparesAll = false): Write | undefined {
   const words = new Words();
   const wanted = differences(before, after);
   const [sets, removals] = [wanted.filter((one) => one.wanted !== undefined), wanted.filter((one) => one.wanted === undefined)];
@@ -38,7 +38,7 @@ export function update(table: TableDescription, before: Item, after: Item): Writ
   const conditions = [
     // An update of an item that is gone would make one of the changed attributes alone.
     `attribute_exists(${words.name(keyNamesOf(table)[0] ?? '')})`,
-    ...wanted.flatMap((difference) => words.unchanged(difference)),
+    ...[...wanted, ...(comparesAll ? differences(before, {}) : [])].flatMap((difference) => words.unchanged(difference)),
   ];
   const ConditionExpression = conditions.join(' AND ');
   if (UpdateExpression.length > TEXT_MAX || ConditionExpression.length > TEXT_MAX || conditions.length * 2 > OPERATORS_MAX)

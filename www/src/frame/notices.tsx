@@ -1,7 +1,8 @@
 import { useLayoutEffect } from 'preact/hooks';
 import { Icon } from '../parts/icon.js';
 import { isCommand, isWriting, Keys, keyOf } from '../parts/keyboard.js';
-import { dismiss, notice, undo } from '../state/notices.js';
+import { dismiss, notice } from '../state/notices.js';
+import { running, undoLast } from '../state/undo-history.js';
 import './notices.css';
 
 /** What was done, for as long as one looks at it. */
@@ -11,7 +12,7 @@ export function Notices() {
       if (keyOf(event) !== 'z' || !isCommand(event) || isWriting(event)) return;
       if (document.querySelector('dialog[open]') !== null) return;
       event.preventDefault();
-      void undo();
+      undoLast();
     };
     addEventListener('keydown', takeBack);
     return () => removeEventListener('keydown', takeBack);
@@ -19,10 +20,17 @@ export function Notices() {
   const shown = notice.value;
   return (
     <div class="notices" aria-live="polite">
+      {[...running.value.values()].map((text, place) => (
+        // A screen reader would read out every step.
+        <div key={place} class="notice running" data-testid="progress" aria-live="off">
+          {text}
+        </div>
+      ))}
       {shown !== undefined && (
         <div class="notice" data-kind={shown.kind} data-testid="notice" role={shown.kind === 'problem' ? 'alert' : 'status'}>
           <div>
             {shown.text}
+            {shown.table !== undefined && <small> Table {shown.table}</small>}
             {shown.list !== undefined && (
               // biome-ignore lint/a11y/noNoninteractiveTabindex: what can be scrolled must be reached by keys
               <ul tabIndex={0}>
@@ -32,12 +40,15 @@ export function Notices() {
               </ul>
             )}
           </div>
-          {shown.undo !== undefined && (
-            <button type="button" class="link" onClick={() => void undo()}>
-              Undo
-              <Keys of="mod+z" />
-            </button>
-          )}
+          {shown.choices?.map(({ label, run, keys }) => {
+            const shortcut = keys?.();
+            return (
+              <button key={label} type="button" class="link" onClick={run}>
+                {label}
+                {shortcut !== undefined && <Keys of={shortcut} />}
+              </button>
+            );
+          })}
           <button type="button" class="bare" aria-label="Dismiss" onClick={dismiss}>
             <Icon name="close" />
           </button>

@@ -1,7 +1,8 @@
 // Backups, and tables that are made of them or of the past.
 import { backend } from './connection.js';
-import { call, change } from './requests.js';
+import { call } from './requests.js';
 import { readTables, tables, waitWhile } from './tables.js';
+import type { Writer } from './writer.js';
 
 export interface Backup {
   readonly BackupArn: string;
@@ -37,11 +38,11 @@ export async function listBackups(TableName?: string, region = backend.value): P
 }
 
 /** Makes a table, and resolves once it can be used. */
-export async function restore(TargetTableName: string, source: Source, region = backend.value): Promise<void> {
+export async function restore(writer: Writer, TargetTableName: string, source: Source): Promise<void> {
   const operation = 'BackupArn' in source ? 'RestoreTableFromBackup' : 'RestoreTableToPointInTime';
-  await change(operation, { TargetTableName, ...source }, region);
-  await waitWhile('CREATING', TargetTableName, region);
-  if (region === backend.value) await readTables();
+  await writer.change(operation, { TargetTableName, ...source });
+  await waitWhile('CREATING', TargetTableName, writer.region);
+  if (writer.region === backend.value) await readTables();
 }
 
 /** A name that no table has: the table's own once it is gone, or else one that says what the new table is. */
@@ -56,7 +57,7 @@ export function nameFor(table: string, what = 'restored'): string {
 }
 
 /** Creates an on-demand backup, and returns its ARN. */
-export async function createBackup(TableName: string, BackupName: string, region = backend.value): Promise<string> {
-  const { BackupDetails } = await change('CreateBackup', { TableName, BackupName }, region);
+export async function createBackup(writer: Writer, TableName: string, BackupName: string): Promise<string> {
+  const { BackupDetails } = await writer.change('CreateBackup', { TableName, BackupName });
   return (BackupDetails as Backup).BackupArn;
 }

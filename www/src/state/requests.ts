@@ -1,8 +1,7 @@
 // The console's requests to DynamoDB, and what they consume.
 import { signal } from '@preact/signals';
-import { type Document, isRefusal, SIGNATURE_ERRORS } from '../backend/backend.js';
+import { type Backend, type Document, isRefusal, SIGNATURE_ERRORS } from '../backend/backend.js';
 import { backend, failure, keysWanted, storedKeys } from './connection.js';
-import { sentenceOf, tell } from './notices.js';
 import { once } from './once.js';
 import { proxyFailure } from './proxy-connection.js';
 
@@ -21,15 +20,28 @@ const METERED = new Set([
   'ExecuteStatement',
 ]);
 
+const READS = /^(Get|BatchGet|TransactGet|Describe|List|Query|Scan|Search)/;
+const WRITING_STATEMENT = /^\s*(insert|update|delete)\b/i;
+const DEADLINE_SECONDS = 30;
+
 /**
- * Calls an operation. What takes several calls names the region, because another may be chosen meanwhile. While none is open yet, the call waits
+ * Calls an operation that only reads. What takes several calls names the region, because another may be chosen meanwhile. While none is open yet, the call waits
  * for it.
  */
 export async function call(operation: string, input: Document, chosen = backend.value): Promise<Document> {
-  const region = chosen ?? (await once(() => backend.value));
+  if (!isRead(operation, input)) throw new Error(`${operation} was not sent, because it would bypass the undo history`);
+  return send(operation, input, chosen ?? (await once(() => backend.value)));
+}
+
+export function isRead(operation: string, input: Document): boolean {
+  return operation === 'ExecuteStatement' ? !WRITING_STATEMENT.test(String(input['Statement'])) : READS.test(operation);
+}
+
+/** Calls any operation. Only `Writer` may import it. */
+export async function send(operation: string, input: Document, region: Backend): Promise<Document> {
   const metered = METERED.has(operation) ? { ReturnConsumedCapacity: 'TOTAL', ...input } : input;
   try {
-    const output = await region.call(operation, metered);
+    const output = await withDeadline(region, (signal) => region.call(operation, metered, signal));
     if (region === backend.value) addUp([output['ConsumedCapacity'] ?? []].flat() as ConsumedCapacity[]);
     return output;
   } catch (error) {
@@ -44,20 +56,15 @@ export async function call(operation: string, input: Document, chosen = backend.
   }
 }
 
-/** Calls an operation that changes something. Resolves once the change is where it survives a reload, or once it is told that it is not. */
-export async function change(operation: string, input: Document, region = backend.value): Promise<Document> {
-  const output = await call(operation, input, region);
-  await keep(region);
-  return output;
-}
-
-/** Waits until a region has stored everything. If it cannot, what was done is done all the same: nobody should do it again. */
-export async function keep(region = backend.value): Promise<void> {
-  try {
-    await region?.settle();
-  } catch (error) {
-    tell({ kind: 'problem', text: `The latest changes exist only in this tab. They could not be saved: ${sentenceOf(error)}` });
-  }
+/** Rejects if a request takes too long, and aborts its signal. The database may still execute it. */
+export function withDeadline<Output>(region: Backend, request: (signal: AbortSignal) => Promise<Output>): Promise<Output> {
+  const controller = new AbortController();
+  const { promise: overdue, reject } = Promise.withResolvers<never>();
+  const timer = setTimeout(() => {
+    reject(new Error(`${region.label} is not responding (no response within ${DEADLINE_SECONDS} seconds)`));
+    controller.abort();
+  }, DEADLINE_SECONDS * 1_000);
+  return Promise.race([overdue, request(controller.signal)]).finally(() => clearTimeout(timer));
 }
 
 interface ConsumedCapacity {

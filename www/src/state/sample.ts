@@ -6,28 +6,27 @@ import { backend } from './connection.js';
 import { spreadLeaders } from './control.js';
 import { forEach } from './each.js';
 import { frame, mayControl } from './region.js';
-import { call, change } from './requests.js';
 import { readTables } from './tables.js';
+import type { Writer } from './writer.js';
 
 const BATCH = 25;
 
 /** Makes the sample table and fills it, some batches at a time. Answers its name. */
-export async function loadSample(): Promise<string> {
-  const place = backend.value;
+export async function loadSample(writer: Writer): Promise<string> {
   const { TableName } = moviesTable;
   const items = inventedMovies().map(itemOf);
-  await change('CreateTable', moviesTable, place);
+  await writer.change('CreateTable', moviesTable);
   const batches = Array.from({ length: Math.ceil(items.length / BATCH) }, (_, n) => items.slice(n * BATCH, (n + 1) * BATCH));
   await forEach(batches, async (batch) => {
     let RequestItems: Document = { [TableName]: batch.map((Item) => ({ PutRequest: { Item } })) };
     while (Object.keys(RequestItems).length > 0) {
-      const output = await call('BatchWriteItem', { RequestItems }, place);
+      const output = await writer.call('BatchWriteItem', { RequestItems });
       RequestItems = (output['UnprocessedItems'] ?? {}) as Document;
     }
   });
-  await place?.settle();
+  await writer.flush();
   await readTables();
-  if (mayControl.value && place === backend.value) {
+  if (mayControl.value && writer.region === backend.value) {
     await spreadLeaders(frame.value?.partitions.filter(({ table }) => table === TableName) ?? []);
   }
   return TableName;

@@ -1,14 +1,13 @@
 // The table for the load that the page makes itself. It is made only after a person has agreed, and the load leaves all other tables alone.
 import { computed } from '@preact/signals';
-import type { Backend, Document, Item } from '../backend/backend.js';
+import type { Document, Item } from '../backend/backend.js';
 import type { PartitionDescription } from '../backend/cluster.js';
 import { shareOf } from '../data/partitions.js';
-import { backend } from './connection.js';
+import { Action } from './action.js';
 import { act, spreadLeaders } from './control.js';
-import { sentenceOf, tell } from './notices.js';
 import { frame, mayControl, until } from './region.js';
-import { change } from './requests.js';
 import { readTables, tableNamed } from './tables.js';
+import type { Writer } from './writer.js';
 
 export const SNOWFALL = 'Snowfall';
 const SHAPES = ['star', 'plate', 'needle', 'column', 'prism', 'fern'];
@@ -24,50 +23,45 @@ export const isSnowy = computed(() => {
   return table?.KeySchema[0]?.AttributeName === 'flake' && table.GlobalSecondaryIndexes?.[0]?.IndexName === 'ByShape';
 });
 
+/** Creates or deletes the table. */
+export const snowfallAction = new Action('notice');
+
 /** Makes the table, if it is not there, and spreads it over the zones. `onMade` is called before that. Answers whether the table is there. */
 export async function makeSnowfall(onMade = () => {}): Promise<boolean> {
-  const region = backend.value;
-  try {
-    if (!isSnowy.value) {
-      await makeTable(region);
-      await readTables();
-      onMade();
-      await spread();
-    }
-    return true;
-  } catch (error) {
-    tell({ kind: 'problem', text: sentenceOf(error) });
-    return false;
-  }
+  if (isSnowy.value) return true;
+  const isMade = await snowfallAction.run({ table: SNOWFALL, label: 'Creating the table' }, async (writer) => {
+    await makeTable(writer);
+    await readTables();
+    return { text: `Created ${SNOWFALL}`, isQuiet: true };
+  });
+  if (!isMade) return false;
+  onMade();
+  await spread();
+  return true;
 }
 
 /** Deletes the table. */
-export async function clearAway(): Promise<void> {
-  try {
-    await change('DeleteTable', { TableName: SNOWFALL });
+export function clearAway(): Promise<boolean> {
+  return snowfallAction.run({ table: SNOWFALL, label: 'Deleting the table' }, async (writer) => {
+    await writer.change('DeleteTable', { TableName: SNOWFALL });
     await readTables();
-  } catch (error) {
-    tell({ kind: 'problem', text: sentenceOf(error) });
-  }
+    return { text: `Deleted ${SNOWFALL}`, isQuiet: true };
+  });
 }
 
-async function makeTable(region: Backend | undefined): Promise<void> {
+async function makeTable(writer: Writer): Promise<void> {
   const names = ['flake', 'shape'];
   const key = (AttributeName: string) => [{ AttributeName, KeyType: 'HASH' }];
-  await change(
-    'CreateTable',
-    {
-      TableName: SNOWFALL,
-      BillingMode: 'PAY_PER_REQUEST',
-      AttributeDefinitions: names.map((AttributeName) => ({ AttributeName, AttributeType: 'S' })),
-      KeySchema: key('flake'),
-      GlobalSecondaryIndexes: [{ IndexName: 'ByShape', KeySchema: key('shape'), Projection: { ProjectionType: 'ALL' } }],
-    },
-    region,
-  );
+  await writer.change('CreateTable', {
+    TableName: SNOWFALL,
+    BillingMode: 'PAY_PER_REQUEST',
+    AttributeDefinitions: names.map((AttributeName) => ({ AttributeName, AttributeType: 'S' })),
+    KeySchema: key('flake'),
+    GlobalSecondaryIndexes: [{ IndexName: 'ByShape', KeySchema: key('shape'), Projection: { ProjectionType: 'ALL' } }],
+  });
   for (let first = 0; first < FLAKES; first += BATCH) {
     const numbers = Array.from({ length: Math.min(BATCH, FLAKES - first) }, (_, at) => first + at);
-    await region?.call('BatchWriteItem', batchOf(numbers));
+    await writer.call('BatchWriteItem', batchOf(numbers));
   }
 }
 

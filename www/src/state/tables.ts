@@ -96,6 +96,11 @@ export async function waitWhile(status: 'CREATING' | 'UPDATING', name: string, r
   }
 }
 
+/** A table's description at this moment. The one that the page shows may be older. */
+export async function currentTable(TableName: string, region: Backend): Promise<TableDescription> {
+  return (await call('DescribeTable', { TableName }, region))['Table'] as TableDescription;
+}
+
 export function tableNamed(name: string | undefined): TableDescription | undefined {
   return tables.value?.find(({ TableName }) => TableName === name);
 }

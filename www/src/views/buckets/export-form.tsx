@@ -1,8 +1,9 @@
 import { useEffect, useState } from 'preact/hooks';
 import { Field } from '../../parts/field.js';
+import { Problem } from '../../parts/problem.js';
+import { useAction } from '../../state/action.js';
 import { useLatest } from '../../state/latest.js';
-import { sentenceOf } from '../../state/notices.js';
-import { call, change } from '../../state/requests.js';
+import { call } from '../../state/requests.js';
 import { tableNamed } from '../../state/tables.js';
 import { type FormProps, Submit, TableField, useJob, useTableChoice } from './form-parts.js';
 import { FORMATS } from './sample.js';
@@ -24,22 +25,20 @@ export function ExportForm({ buckets, onBegun }: FormProps) {
   useEffect(() => {
     if (table !== '') read().catch(() => undefined);
   }, [table]);
-  const job = useJob(async () => {
+  const job = useJob({ table, label: 'Starting an export' }, async (writer) => {
     const TableArn = tableNamed(table)?.TableArn;
     const input = { TableArn, S3Bucket: bucket, ExportFormat, ...(S3Prefix && { S3Prefix }) };
-    await change('ExportTableToPointInTime', input);
+    await writer.change('ExportTableToPointInTime', input);
     onBegun();
   });
-  const [problem, setProblem] = useState<string>();
-  const remember = async () => {
-    const PointInTimeRecoverySpecification = { PointInTimeRecoveryEnabled: true };
-    try {
-      await change('UpdateContinuousBackups', { TableName: table, PointInTimeRecoverySpecification });
+  const recovery = useAction('inline');
+  const remember = () =>
+    recovery.run({ table, label: 'Turning on PITR' }, async (writer) => {
+      const PointInTimeRecoverySpecification = { PointInTimeRecoveryEnabled: true };
+      await writer.change('UpdateContinuousBackups', { TableName: table, PointInTimeRecoverySpecification });
       await read();
-    } catch (error) {
-      setProblem(sentenceOf(error));
-    }
-  };
+      return { text: 'Turned on PITR', isQuiet: true };
+    });
   return (
     <form onSubmit={job.submit}>
       <TableField table={table} onChoose={chooseTable} />
@@ -62,10 +61,10 @@ export function ExportForm({ buckets, onBegun }: FormProps) {
       {hasRecovery === false ? (
         <div class="advice">
           <p>An export requires point-in-time recovery (PITR), which is off for {table}.</p>
-          <button type="button" onClick={() => void remember()}>
+          <button type="button" {...recovery.attributes} onClick={() => void remember()}>
             Turn on PITR
           </button>
-          {problem !== undefined && <small class="problem">{problem}</small>}
+          <Problem words={recovery.problem.value} />
         </div>
       ) : (
         hasRecovery && <small>A full export of the table at the current time.</small>

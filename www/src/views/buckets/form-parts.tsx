@@ -2,9 +2,12 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { Field } from '../../parts/field.js';
-import { sentenceOf } from '../../state/notices.js';
+import { Problem } from '../../parts/problem.js';
+import { type Action, useAction } from '../../state/action.js';
 import { route } from '../../state/route.js';
 import { tables } from '../../state/tables.js';
+import type { Task } from '../../state/undo-history.js';
+import type { Writer } from '../../state/writer.js';
 
 export interface FormProps {
   readonly buckets: readonly string[];
@@ -13,42 +16,25 @@ export interface FormProps {
 }
 
 interface Job {
-  readonly isBusy: boolean;
-  readonly problem: string | undefined;
+  readonly action: Action;
   readonly submit: (event: SubmitEvent) => void;
 }
 
-/** Begins a job once, and says why it was refused. */
-export function useJob(begin: () => Promise<void>): Job {
-  const [isBusy, setIsBusy] = useState(false);
-  const [problem, setProblem] = useState<string>();
-  const run = async () => {
-    setIsBusy(true);
-    setProblem(undefined);
-    try {
-      await begin();
-    } catch (error) {
-      setProblem(sentenceOf(error));
-    } finally {
-      setIsBusy(false);
-    }
-  };
+/** The action of a form that starts a job. The list of jobs shows its result. */
+export function useJob(task: Task, begin: (writer: Writer) => Promise<void>): Job {
+  const action = useAction('inline');
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
-    if (!isBusy) void run();
+    void action.run(task, (writer) => begin(writer).then(() => ({ text: task.label, isQuiet: true })));
   };
-  return { isBusy, problem, submit };
+  return { action, submit };
 }
 
-export function Submit({ job, isReady, children }: { job: Job; isReady: boolean; children: ComponentChildren }) {
+export function Submit({ job: { action }, isReady, children }: { job: Job; isReady: boolean; children: ComponentChildren }) {
   return (
     <>
-      {job.problem !== undefined && (
-        <small class="problem" role="alert">
-          {job.problem}
-        </small>
-      )}
-      <button type="submit" class="main" disabled={!isReady || job.isBusy}>
+      <Problem words={action.problem.value} />
+      <button type="submit" class="main" disabled={!isReady} {...action.attributes}>
         <span>{children}</span>
       </button>
     </>

@@ -3,7 +3,6 @@ import type { TableDescription } from '../../data/table.js';
 import { nameIn, type TableRequest, typeIn, withKey, withType } from '../../data/table-request.js';
 import { Field } from '../../parts/field.js';
 import { nameFor } from '../../state/backups.js';
-import { change } from '../../state/requests.js';
 import { route } from '../../state/route.js';
 import { tableNamed } from '../../state/tables.js';
 import { KeyField } from '../table/keys/key-field.js';
@@ -26,10 +25,10 @@ export function ImportForm({ buckets, onBegun }: FormProps) {
   const names = [...new Set(sample?.items.flatMap((item) => Object.keys(item)))];
   const request = { ...(keys ?? (model ? likeTable(model) : guessed(sample?.items ?? []))), TableName: name };
   const [partition, sort] = [nameIn(request.KeySchema, 'HASH'), nameIn(request.KeySchema, 'RANGE')];
-  const job = useJob(async () => {
+  const job = useJob({ table: name, label: 'Starting an import' }, async (writer) => {
     // Once the table is there, another name would be free. Pressing twice must not import twice.
     setName(name);
-    await change('ImportTable', {
+    await writer.change('ImportTable', {
       // Not `crypto.randomUUID()`, which needs a secure context.
       ClientToken: crypto.getRandomValues(new Uint32Array(4)).join('-'),
       S3BucketSource: { S3Bucket: source.bucket, ...(source.folder && { S3KeyPrefix: source.folder }) },

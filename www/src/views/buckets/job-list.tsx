@@ -1,6 +1,5 @@
 import { dateAndTime } from '../../data/words.js';
-import { sentenceOf, tell } from '../../state/notices.js';
-import { call } from '../../state/requests.js';
+import { useAction } from '../../state/action.js';
 import { address } from '../../state/route.js';
 import { tableNamed } from '../../state/tables.js';
 import type { Job } from './jobs.js';
@@ -28,14 +27,13 @@ function JobItem({ job, onChange }: { job: Job; onChange: () => void }) {
   const { kind, table, bucket, folder, state, begun, counts, problem } = job;
   const [words, tone] = STATES[state];
   const place = `${bucket}/${folder}`;
-  const stop = async () => {
-    try {
-      await call('CancelBulkOperation', { BulkOperationArn: job.arn });
+  const action = useAction('notice');
+  const stop = () =>
+    action.run({ table, label: 'Cancelling a bulk put' }, async (writer) => {
+      await writer.change('CancelBulkOperation', { BulkOperationArn: job.arn });
       onChange();
-    } catch (error) {
-      tell({ kind: 'problem', text: sentenceOf(error) });
-    }
-  };
+      return { text: 'Cancelled a bulk put', isQuiet: true };
+    });
   return (
     <li data-testid="job">
       <span class="tag" data-tone={tone}>
@@ -64,7 +62,7 @@ function JobItem({ job, onChange }: { job: Job; onChange: () => void }) {
         </a>
       )}
       {kind === 'Put' && state === 'running' && (
-        <button type="button" class="small" onClick={() => void stop()}>
+        <button type="button" class="small" {...action.attributes} onClick={() => void stop()}>
           Cancel
         </button>
       )}

@@ -2,7 +2,6 @@ import { useState } from 'preact/hooks';
 import type { TableDescription } from '../../data/table.js';
 import { BackupChoice } from '../../parts/backup-choice.js';
 import { createBackup } from '../../state/backups.js';
-import { change } from '../../state/requests.js';
 import { tableNamed } from '../../state/tables.js';
 import { type FormProps, Submit, TableField, useJob, useTableChoice } from './form-parts.js';
 import { Preview } from './preview.js';
@@ -20,9 +19,9 @@ export function PutForm({ buckets, onBegun }: FormProps) {
   const { source, sample, format, compression, objects } = looked;
   const table = tableNamed(name);
   const isReadable = READ.includes(format);
-  const job = useJob(async () => {
-    if (hasBackup) await createBackup(name, BACKUP_NAME);
-    await change('StartBulkPutItems', {
+  const job = useJob({ table: name, label: 'Starting a bulk put' }, async (writer) => {
+    if (hasBackup) await createBackup(writer, name, BACKUP_NAME);
+    await writer.change('StartBulkPutItems', {
       TableName: name,
       InputS3Configuration: {
         S3Bucket: source.bucket,

@@ -4,11 +4,12 @@ import { linesOf, namedBy } from '../../data/lines.js';
 import { parseObject } from '../../data/plain-json.js';
 import { newRequest, type TableRequest } from '../../data/table-request.js';
 import { Field } from '../../parts/field.js';
-import { backend } from '../../state/connection.js';
-import { sentenceOf, tell } from '../../state/notices.js';
-import { change } from '../../state/requests.js';
+import { useAction } from '../../state/action.js';
+import { sentenceOf } from '../../state/notices.js';
 import { onward, route } from '../../state/route.js';
 import { readTables, waitWhile } from '../../state/tables.js';
+import type { Outcome } from '../../state/undo-history.js';
+import type { Writer } from '../../state/writer.js';
 import { KeyMap } from '../table/keys/key-map.js';
 import { Form } from './form.js';
 import { type Part, partOf } from './problems.js';
@@ -22,7 +23,7 @@ export function Create() {
   const [text, setText] = useState(() => written(request));
   const [expiry, setExpiry] = useState('');
   const [problems, setProblems] = useState<Problems>({});
-  const [isMaking, setIsMaking] = useState(false);
+  const action = useAction('inline');
 
   const fillIn = (next: TableRequest) => {
     setRequest(next);
@@ -39,9 +40,10 @@ export function Create() {
     }
   };
   const make = async () => {
-    setIsMaking(true);
-    const problem = await makeTable(text, expiry);
-    setIsMaking(false);
+    await action.run({ table: String(request.TableName), label: 'Creating the table' }, (writer) =>
+      makeTable(writer, text, expiry),
+    );
+    const problem = action.problem.value;
     if (problem !== undefined) setProblems({ [partOf(problem)]: problem });
   };
 
@@ -52,7 +54,7 @@ export function Create() {
         request={request}
         expiry={expiry}
         problems={problems}
-        isMaking={isMaking}
+        isMaking={action.isBusy.value}
         onChange={fillIn}
         onExpiry={setExpiry}
         onMake={() => void make()}
@@ -86,27 +88,22 @@ function written(request: TableRequest): string {
   );
 }
 
-/** Sends the request, and goes to the new table. Answers why it was refused, if it was. */
-async function makeTable(text: string, expiry: string): Promise<string | undefined> {
+/** Sends the request, and goes to the new table. */
+async function makeTable(writer: Writer, text: string, expiry: string): Promise<Outcome> {
   const goOn = onward();
-  const region = backend.value;
-  let TableName: string;
-  try {
-    const request = parseObject(text);
-    TableName = String(request['TableName']);
-    await change('CreateTable', request, region);
-    // DynamoDB rejects reads and the TTL setting until then.
-    await waitWhile('CREATING', TableName, region);
-  } catch (error) {
-    return sentenceOf(error);
-  }
+  const request = parseObject(text);
+  const TableName = String(request['TableName']);
+  await writer.change('CreateTable', request);
+  // DynamoDB rejects reads and the TTL setting until then.
+  await waitWhile('CREATING', TableName, writer.region);
+  let outcome: Outcome = { text: `Created ${TableName}`, isQuiet: true };
   if (expiry !== '') {
     const TimeToLiveSpecification = { Enabled: true, AttributeName: expiry };
-    await change('UpdateTimeToLive', { TableName, TimeToLiveSpecification }, region).catch((error: unknown) =>
-      tell({ kind: 'problem', text: `The table was created, but TTL could not be turned on: ${sentenceOf(error)}` }),
-    );
+    await writer.change('UpdateTimeToLive', { TableName, TimeToLiveSpecification }).catch((error: unknown) => {
+      outcome = { text: `The table was created, but TTL could not be turned on: ${sentenceOf(error)}`, isProblem: true };
+    });
   }
   await readTables();
   goOn(['table', TableName, 'items']);
-  return undefined;
+  return outcome;
 }

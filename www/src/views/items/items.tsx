@@ -5,16 +5,18 @@ import { isKvTable } from '../../data/kv.js';
 import type { TableDescription } from '../../data/table.js';
 import { changes } from '../../state/changes.js';
 import { useCommands } from '../../state/commands.js';
-import { tell, undone } from '../../state/notices.js';
+import { tell } from '../../state/notices.js';
 import { go, note, route } from '../../state/route.js';
 import { tableNamed } from '../../state/tables.js';
 import { supports } from '../../state/target.js';
+import { undone } from '../../state/undo-history.js';
 import { Asking } from './ask/asking.js';
 import { readLine } from './ask/kv-line.js';
 import { AskLine } from './ask/line.js';
 import { Outcome, Planned } from './ask/outcome.js';
 import { planOf } from './ask/plan.js';
 import { kindOfStatement, tableOfStatement } from './ask/statement.js';
+import { statementAction } from './ask/write-statement.js';
 import { deleteItems } from './drawer/delete.js';
 import { Drawer } from './drawer/drawer.js';
 import { Choice } from './grid/choice.js';
@@ -77,6 +79,7 @@ export function Items({ table }: { table: TableDescription }) {
   const plan = planOf(table, line, via);
 
   const ask = (written = text.value) => {
+    if (statement === 'write' && statementAction.isBusy.peek()) return;
     const next = written.trim();
     const other = statement === undefined ? undefined : tableNamed(tableOfStatement(next));
     if (statement !== 'write' && other !== undefined && other.TableName !== table.TableName) {

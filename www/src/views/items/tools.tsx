@@ -18,7 +18,7 @@ import { isAutoRefreshing } from './ask/follow.js';
 import type { Attributes } from './attributes.js';
 import { AsCode } from './code/as-code.js';
 import { requestInCode } from './code/request.js';
-import { deleteItems } from './drawer/delete.js';
+import { deleteItems, deletionIn } from './drawer/delete.js';
 import type { Choice } from './grid/choice.js';
 import { ColumnChoice } from './grid/column-choice.js';
 import type { choicesOf, Wishes } from './grid/columns.js';
@@ -130,7 +130,13 @@ function WithChosen({ table, chosen, choice }: { table: TableDescription; chosen
     <>
       <b title={names}>{amount(chosen.length, 'item')} selected</b>
       {supports('writes') && (
-        <button type="button" class="small danger" title={`Delete ${names}`} onClick={() => void deleteItems(table, chosen)}>
+        <button
+          type="button"
+          class="small danger"
+          title={`Delete ${names}`}
+          {...deletionIn(table).attributes}
+          onClick={() => void deleteItems(table, chosen)}
+        >
           Delete
         </button>
       )}

@@ -2,10 +2,10 @@ import { useEffect, useState } from 'preact/hooks';
 import type { Contributor } from '../../backend/metrics.js';
 import { cellText } from '../../data/plain-json.js';
 import { amount } from '../../data/words.js';
+import { useAction } from '../../state/action.js';
 import { backend } from '../../state/connection.js';
-import { sentenceOf, tell } from '../../state/notices.js';
+import { sentenceOf } from '../../state/notices.js';
 import { mayControl } from '../../state/region.js';
-import { change } from '../../state/requests.js';
 import type { Scope } from './scope.js';
 import './hottest.css';
 
@@ -96,20 +96,19 @@ function wordsOf(value: Readonly<Record<string, unknown>>): string {
 
 function Uncounted({ table, index }: { readonly table: string; readonly index: string | undefined }) {
   const [isCounting, setCounting] = useState(false);
-  const begin = async () => {
-    const of = { TableName: table, ...(index !== undefined && { IndexName: index }) };
-    try {
-      await change('UpdateContributorInsights', { ...of, ContributorInsightsAction: 'ENABLE' });
+  const action = useAction('notice');
+  const begin = () =>
+    action.run({ table, label: 'Turning on Contributor Insights' }, async (writer) => {
+      const of = { TableName: table, ...(index !== undefined && { IndexName: index }) };
+      await writer.change('UpdateContributorInsights', { ...of, ContributorInsightsAction: 'ENABLE' });
       setCounting(true);
-    } catch (error) {
-      tell({ kind: 'problem', text: sentenceOf(error) });
-    }
-  };
+      return { text: 'Turned on Contributor Insights', isQuiet: true };
+    });
   if (isCounting) return <p class="quiet">Contributor Insights is on. Keys appear with the next requests.</p>;
   return (
     <>
       <p class="quiet">No data. Contributor Insights counts the requests for each key.</p>
-      <button type="button" onClick={() => void begin()}>
+      <button type="button" {...action.attributes} onClick={() => void begin()}>
         Turn on Contributor Insights
       </button>
     </>

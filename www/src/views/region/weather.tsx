@@ -1,11 +1,10 @@
-import { useState } from 'preact/hooks';
 import { Segments } from '../../parts/segments.js';
 import { Slider } from '../../parts/slider.js';
 import { HOW_TO_CONTROL, setNetwork, wanted } from '../../state/control.js';
 import { GENTLE, load, NO_LOAD, setLoad } from '../../state/load.js';
 import { moment, shown } from '../../state/player.js';
 import { mayControl } from '../../state/region.js';
-import { clearAway, isSnowy, makeSnowfall, SNOWFALL } from '../../state/snowfall.js';
+import { clearAway, isSnowy, makeSnowfall, SNOWFALL, snowfallAction } from '../../state/snowfall.js';
 import { calm } from './stage.js';
 import './weather.css';
 
@@ -95,7 +94,14 @@ function Snowing({ isOff }: { isOff: boolean }) {
       </div>
       <div class="weather-row">
         <span>Load on {SNOWFALL}</span>
-        <button type="button" class="link" disabled={isOff} title={`Deletes the table ${SNOWFALL}`} onClick={clear}>
+        <button
+          type="button"
+          class="link"
+          disabled={isOff}
+          title={`Deletes the table ${SNOWFALL}`}
+          {...snowfallAction.attributes}
+          onClick={clear}
+        >
           Delete table
         </button>
       </div>
@@ -104,15 +110,10 @@ function Snowing({ isOff }: { isOff: boolean }) {
 }
 
 function NoSnow({ isOff }: { isOff: boolean }) {
-  const [isBegun, setBegun] = useState(false);
-  const begin = async () => {
-    setBegun(true);
-    await makeSnowfall(() => setLoad(GENTLE));
-    setBegun(false);
-  };
+  const begin = () => makeSnowfall(() => setLoad(GENTLE));
   return (
     <div class="no-snow">
-      <button type="button" disabled={isOff || isBegun} onClick={() => void begin()}>
+      <button type="button" disabled={isOff} {...snowfallAction.attributes} onClick={() => void begin()}>
         Generate load
       </button>
       <small>Creates the table {SNOWFALL} and sends it reads and writes. Your tables get no requests.</small>

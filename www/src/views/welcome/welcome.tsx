@@ -4,8 +4,8 @@ import { count } from '../../data/words.js';
 import { Code } from '../../parts/code.js';
 import { Globe } from '../../parts/globe.js';
 import { Segments } from '../../parts/segments.js';
+import { useAction } from '../../state/action.js';
 import { backend, storedKeys } from '../../state/connection.js';
-import { sentenceOf, tell } from '../../state/notices.js';
 import { address, onward } from '../../state/route.js';
 import { loadSample } from '../../state/sample.js';
 import { tableNamed, tables } from '../../state/tables.js';
@@ -46,19 +46,16 @@ function showPrograms(): void {
 }
 
 function Sample() {
-  const [isLoading, setIsLoading] = useState(false);
+  const action = useAction('notice');
+  const isLoading = action.isBusy.value;
   const isThere = tableNamed('Movie') !== undefined;
-  const load = async () => {
-    const goOn = onward();
-    setIsLoading(true);
-    try {
-      const name = await loadSample();
+  const load = () =>
+    action.run({ table: 'Movie', label: 'Loading the sample data' }, async (writer) => {
+      const goOn = onward();
+      const name = await loadSample(writer);
       goOn(supports('faults') ? ['region'] : ['table', name, 'items']);
-    } catch (error) {
-      tell({ kind: 'problem', text: `The sample data could not be loaded: ${sentenceOf(error)}` });
-    }
-    setIsLoading(false);
-  };
+      return { text: 'Loaded the sample data', isQuiet: true };
+    });
   if (isThere && !isLoading)
     return (
       <a class="button" href={address(['table', 'Movie', 'items'])}>

@@ -1,6 +1,7 @@
 // The pages of a question: a filter may look at thousands of items before it finds one.
 import type { Backend, Document, Item } from '../../../backend/backend.js';
-import { call, change } from '../../../state/requests.js';
+import { call } from '../../../state/requests.js';
+import { runStatement } from './write-statement.js';
 
 /** What is asked, and what the page itself does with the answer. */
 export interface Question {
@@ -39,7 +40,7 @@ export async function* pagesOf(
   let next = start;
   for (let limit = scanned + FIRST_LIMIT; ; limit *= 2) {
     const input = isPaged ? { ...request, Limit: limit, ...next } : request;
-    const output = await (isWrite ? change : call)(operation, input, region);
+    const output = await (isWrite ? runStatement(input, region) : call(operation, input, region));
     const items = itemsOf(output);
     next = isPaged ? nextOf(output) : undefined;
     const units = (output['ConsumedCapacity'] as { CapacityUnits?: number } | undefined)?.CapacityUnits ?? 0;

@@ -1,75 +1,80 @@
 // Deletes several items, so that it can be taken back.
-import type { Item } from '../../../backend/backend.js';
-import { isRefusal } from '../../../backend/backend.js';
+import type { Document, Item } from '../../../backend/backend.js';
 import { itemsWords } from '../../../data/item-words.js';
-import { versioned } from '../../../data/kv.js';
 import { keyOf, type TableDescription } from '../../../data/table.js';
 import { amount, count } from '../../../data/words.js';
-import { creation } from '../../../data/writes.js';
+import { Action } from '../../../state/action.js';
 import { changes } from '../../../state/changes.js';
-import { backend } from '../../../state/connection.js';
 import { forEach } from '../../../state/each.js';
-import { sentenceOf, tell } from '../../../state/notices.js';
-import { call, keep } from '../../../state/requests.js';
-import { readItem } from './writing.js';
+import { sentenceOf } from '../../../state/notices.js';
+import { call } from '../../../state/requests.js';
+import type { Outcome } from '../../../state/undo-history.js';
+import { isRejection, type Writer } from '../../../state/writer.js';
+import { idOf } from '../grid/id.js';
+import { undoOf } from '../undo.js';
 
-/** Above so many, people are told how far it is. */
-const STEP = 500;
+const BATCH = 100;
+const actions = new Map<string, Action>();
 
-/** Deletes the items with these keys, which may be given as whole items. Undo puts back what the table had. */
-export async function deleteItems(table: TableDescription, keys: readonly Item[]): Promise<void> {
-  const region = backend.value;
-  const { TableName } = table;
-  const deleted: Item[] = [];
-  let problem: unknown;
-  try {
-    await forEach(keys, async (key) => {
-      const output = await call('DeleteItem', { TableName, Key: keyOf(table, key), ReturnValues: 'ALL_OLD' }, region);
-      if (output['Attributes'] !== undefined) deleted.push(output['Attributes'] as Item);
-      if (keys.length > STEP && deleted.length % STEP === 0)
-        tell({ kind: 'done', text: `Deleted ${count(deleted.length)} of ${amount(keys.length, 'item')}…` });
-    });
-  } catch (error) {
-    problem = error;
-  }
-  await keep(region);
-  changes.value = deleted.map((item) => ({ table: TableName, key: keyOf(table, item), item: undefined }));
-  const names = itemsWords(table, deleted);
-  const undo = async () => {
-    const taken = await putBack(table, deleted, region);
-    if (taken > 0) throw new Error(`${amount(taken, 'item has', 'items have')} been recreated since. The others were restored`);
-  };
-  if (problem !== undefined) {
-    const text = `Deleted ${deleted.length} of ${amount(keys.length, 'item')}, then failed: ${sentenceOf(problem)}`;
-    tell({ kind: 'problem', text, ...(deleted.length > 0 && { undo }) });
-  } else if (deleted.length === 0) tell({ kind: 'done', text: 'No items deleted: they no longer exist' });
-  else
-    tell({
-      kind: 'done',
-      text: deleted.length === 1 ? `Deleted ${names}` : `Deleted ${amount(deleted.length, 'item')}: ${names}`,
-      undo,
-    });
+/** The action that the Delete button and the Delete key of a table share. */
+export function deletionIn({ TableName }: TableDescription): Action {
+  const action = actions.get(TableName) ?? new Action('notice');
+  actions.set(TableName, action);
+  return action;
 }
 
-/** Makes items again. Answers how many were not, because others with their keys are there. */
-async function putBack(table: TableDescription, items: readonly Item[], region = backend.value): Promise<number> {
-  const back: Item[] = [];
-  const others: Item[] = [];
-  try {
-    await forEach(items, async (deleted) => {
-      const item = versioned(table, deleted);
-      try {
-        await call('PutItem', creation(table, item).input, region);
-        back.push(item);
-      } catch (error) {
-        if (!isRefusal(error, 'ConditionalCheckFailedException')) throw error;
-        const other = await readItem(table, item, region);
-        if (other !== undefined) others.push(other);
-      }
+/** Deletes the items with these keys, which may be given as whole items. Undo puts back what the table had. */
+export function deleteItems(table: TableDescription, keys: readonly Item[]): Promise<boolean> {
+  const task = { table: table.TableName, label: `Deleting ${amount(keys.length, 'item')}` };
+  return deletionIn(table).run(task, (writer) => deleteAll(writer, table, keys));
+}
+
+async function deleteAll(writer: Writer, table: TableDescription, keys: readonly Item[]): Promise<Outcome> {
+  const { TableName } = table;
+  const deleted: Item[] = [];
+  const unconfirmed: Item[] = [];
+  const deleteOne = async (item: Item) => {
+    const input = { TableName, Key: keyOf(table, item), ReturnValues: 'ALL_OLD' };
+    const { Attributes } = await writer.call('DeleteItem', input).catch((error: unknown) => {
+      if (!isRejection(error)) unconfirmed.push(item);
+      throw error;
     });
-  } finally {
-    await keep(region);
-    changes.value = [...back, ...others].map((item) => ({ table: table.TableName, key: keyOf(table, item), item }));
+    if (Attributes !== undefined) deleted.push(Attributes as Item);
+    writer.report(`${count(deleted.length)} done`);
+  };
+  let problem: string | undefined;
+  try {
+    for (let first = 0; first < keys.length && !writer.isCancelled; first += BATCH) {
+      // A row may lack attributes, and a lost response would take the only other copy of the item with it.
+      const items = await readItems(writer, table, keys.slice(first, first + BATCH));
+      await forEach(items, deleteOne, () => writer.isCancelled);
+    }
+  } catch (error) {
+    if (deleted.length + unconfirmed.length === 0) throw error;
+    problem = sentenceOf(error);
   }
-  return items.length - back.length;
+  changes.value = deleted.map((item) => ({ table: TableName, key: keyOf(table, item), item: undefined }));
+  const undo = undoOf(
+    table,
+    [...deleted, ...unconfirmed].map((before) => ({ before, after: undefined })),
+  );
+  const part = `Deleted ${count(deleted.length)} of ${amount(keys.length, 'item')}`;
+  if (problem !== undefined) return { text: `${part}, then failed: ${problem}`, isProblem: true, undo };
+  if (writer.isCancelled && deleted.length < keys.length) return { text: part, undo };
+  if (deleted.length === 0) return { text: 'No items deleted: they no longer exist', undo };
+  const names = itemsWords(table, deleted);
+  return { text: deleted.length === 1 ? `Deleted ${names}` : `Deleted ${amount(deleted.length, 'item')}: ${names}`, undo };
+}
+
+/** The items that still exist, in the order of the rows. */
+async function readItems({ region }: Writer, table: TableDescription, rows: readonly Item[]): Promise<readonly Item[]> {
+  const items: Item[] = [];
+  let RequestItems: Document = { [table.TableName]: { Keys: rows.map((row) => keyOf(table, row)), ConsistentRead: true } };
+  while (Object.keys(RequestItems).length > 0) {
+    const output = await call('BatchGetItem', { RequestItems }, region);
+    items.push(...Object.values(output['Responses'] as Record<string, Item[]>).flat());
+    RequestItems = (output['UnprocessedKeys'] ?? {}) as Document;
+  }
+  const places = new Map(rows.map((row, place) => [idOf(table, row), place]));
+  return items.sort((one, other) => (places.get(idOf(table, one)) ?? 0) - (places.get(idOf(table, other)) ?? 0));
 }

@@ -7,9 +7,9 @@ import { isCommand, keyOf } from '../../../parts/keyboard.js';
 import { Segments } from '../../../parts/segments.js';
 import { type Command, useCommands } from '../../../state/commands.js';
 import { writeObstacle } from '../../../state/connection.js';
-import { undo } from '../../../state/notices.js';
 import { note, route } from '../../../state/route.js';
 import { supports } from '../../../state/target.js';
+import { undoLast } from '../../../state/undo-history.js';
 import { idOf } from '../grid/id.js';
 import type { Editing } from './editing.js';
 import { Foot } from './foot.js';
@@ -130,7 +130,7 @@ function takeBack(event: KeyboardEvent, editing: Editing | undefined): void {
   if (editing === undefined || !isCommand(event) || hasWindow()) return;
   // In a field that is as it was saved, there is nothing else to take back. Fields elsewhere have what was typed there.
   if (keyOf(event) !== 'z' || editing.isChanged.value || !isInDrawer(event)) return;
-  void undo();
+  undoLast();
   event.preventDefault();
   event.stopPropagation();
 }

@@ -7,6 +7,7 @@ import type { TextForm } from '../../../data/item-text.js';
 import { isKvTable, kvDefect, kvItem, storedKey, withEdits } from '../../../data/kv.js';
 import { visible } from '../../../data/plain-json.js';
 import { keyOf, type TableDescription } from '../../../data/table.js';
+import { Action } from '../../../state/action.js';
 import { sentenceOf } from '../../../state/notices.js';
 import { keep } from './drafts.js';
 
@@ -43,9 +44,10 @@ export class Editing {
   /** Names that were typed in the tree and cannot be given, each by the place of its attribute. */
   readonly misnamed = signal<ReadonlyMap<string, string>>(new Map());
   readonly clash = signal<Clash | undefined>(undefined);
+  readonly action = new Action('inline');
   /** Why the service, or the table's content, refused the last write. */
-  readonly refusal = signal<string | undefined>(undefined);
-  readonly isBusy = signal(false);
+  readonly refusal = this.action.problem;
+  readonly isBusy = this.action.isBusy;
   readonly wanted: ReadonlySignal<readonly Difference[]>;
   /** What is wrong with what was typed. */
   readonly fault: ReadonlySignal<string | undefined>;

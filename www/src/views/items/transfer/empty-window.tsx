@@ -1,17 +1,19 @@
 // Deletes all items of a table, after a confirmation. The table keeps its settings, its indexes and its stream.
 import { useRef, useState } from 'preact/hooks';
-import type { Backend, Item } from '../../../backend/backend.js';
+import type { Item } from '../../../backend/backend.js';
 import { keyNamesOf, type TableDescription } from '../../../data/table.js';
 import { amount, count } from '../../../data/words.js';
 import { BackupChoice } from '../../../parts/backup-choice.js';
 import { Dialog } from '../../../parts/dialog.js';
 import { Field } from '../../../parts/field.js';
+import { useAction } from '../../../state/action.js';
+import { createBackup } from '../../../state/backups.js';
 import { rewritten } from '../../../state/changes.js';
-import { backend } from '../../../state/connection.js';
 import { forEach } from '../../../state/each.js';
-import { sentenceOf, tell } from '../../../state/notices.js';
-import { change, keep } from '../../../state/requests.js';
+import { sentenceOf } from '../../../state/notices.js';
 import { isMetered } from '../../../state/target.js';
+import type { Outcome } from '../../../state/undo-history.js';
+import type { Writer } from '../../../state/writer.js';
 import { callWithRetry, writeBatch } from './retry.js';
 
 const BACKUP_NAME = 'before-empty-table';
@@ -20,38 +22,30 @@ const BATCH_ITEMS = 25;
 
 export function EmptyWindow({ table, onClose }: { table: TableDescription; onClose: () => void }) {
   const { TableName, ItemCount } = table;
-  const [region] = useState(backend.value);
   const [name, setName] = useState('');
   const [hasBackup, setHasBackup] = useState(false);
-  const [problem, setProblem] = useState<string>();
-  /** Undefined until the deletion starts. */
-  const [deleted, setDeleted] = useState<number>();
+  const action = useAction('inline');
+  const problem = action.problem.value;
+  const [deleted, setDeleted] = useState(0);
   const isStopped = useRef(false);
-  const isRunning = deleted !== undefined;
+  const isRunning = action.isBusy.value;
 
   const close = () => {
     isStopped.current = true;
     onClose();
   };
-  const submit = async (event: SubmitEvent) => {
-    event.preventDefault();
-    if (isRunning) return;
-    if (name !== TableName) return setProblem('The name does not match.');
-    setProblem(undefined);
-    setDeleted(0);
+  const empty = async (writer: Writer): Promise<Outcome> => {
     try {
-      if (hasBackup) await change('CreateBackup', { TableName, BackupName: BACKUP_NAME }, region);
+      if (hasBackup) await createBackup(writer, TableName, BACKUP_NAME);
     } catch (error) {
-      setDeleted(undefined);
-      return setProblem(`No items were deleted, because the backup failed. ${sentenceOf(error)}`);
+      throw new Error(`No items were deleted, because the backup failed. ${sentenceOf(error)}`);
     }
     let total = 0;
     const onDeleted = (items: number) => {
       total += items;
       setDeleted(total);
     };
-    const failure = await deleteAll(table, region, onDeleted, () => isStopped.current).then(() => undefined, sentenceOf);
-    await keep(region);
+    const failure = await deleteAll(table, writer, onDeleted, () => isStopped.current).then(() => undefined, sentenceOf);
     rewritten.value = { table: TableName };
     const sentences = [
       isStopped.current && 'Stopped.',
@@ -59,8 +53,12 @@ export function EmptyWindow({ table, onClose }: { table: TableDescription; onClo
       hasBackup && `Backup: ${BACKUP_NAME}.`,
       failure,
     ];
-    tell({ kind: failure === undefined ? 'done' : 'problem', text: sentences.filter(Boolean).join(' ') });
-    onClose();
+    return { text: sentences.filter(Boolean).join(' '), isProblem: failure !== undefined };
+  };
+  const submit = async (event: SubmitEvent) => {
+    event.preventDefault();
+    if (name !== TableName) action.problem.value = 'The name does not match.';
+    else if (await action.run({ table: TableName, label: 'Deleting all items' }, empty)) onClose();
   };
 
   return (
@@ -84,7 +82,7 @@ export function EmptyWindow({ table, onClose }: { table: TableDescription; onClo
           />
         </Field>
         <div class="row">
-          <button type="submit" class="danger" disabled={isRunning}>
+          <button type="submit" class="danger" {...action.attributes}>
             Empty table
           </button>
           <button type="button" onClick={close}>
@@ -100,7 +98,7 @@ export function EmptyWindow({ table, onClose }: { table: TableDescription; onClo
 /** One pass over the table, so it ends even if an application keeps writing. */
 async function deleteAll(
   table: TableDescription,
-  region: Backend | undefined,
+  writer: Writer,
   onDeleted: (items: number) => void,
   isStopped: () => boolean,
 ): Promise<void> {
@@ -110,12 +108,12 @@ async function deleteAll(
   const scan = { TableName, ProjectionExpression, ExpressionAttributeNames, ConsistentRead: true, Limit: PAGE_ITEMS };
   let ExclusiveStartKey: Item | undefined;
   do {
-    const page = await callWithRetry('Scan', { ...scan, ...(ExclusiveStartKey && { ExclusiveStartKey }) }, region);
+    const page = await callWithRetry('Scan', { ...scan, ...(ExclusiveStartKey && { ExclusiveStartKey }) }, writer);
     const requests = (page['Items'] as Item[]).map((Key) => ({ DeleteRequest: { Key } }));
     const batches = Array.from({ length: Math.ceil(requests.length / BATCH_ITEMS) }, (_, n) =>
       requests.slice(n * BATCH_ITEMS, (n + 1) * BATCH_ITEMS),
     );
-    await forEach(batches, (batch) => writeBatch(TableName, batch, region).then(() => onDeleted(batch.length)), isStopped);
+    await forEach(batches, (batch) => writeBatch(TableName, batch, writer).then(() => onDeleted(batch.length)), isStopped);
     ExclusiveStartKey = page['LastEvaluatedKey'] as Item | undefined;
   } while (ExclusiveStartKey !== undefined && !isStopped());
 }

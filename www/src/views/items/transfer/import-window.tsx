@@ -4,8 +4,10 @@ import type { DecimalSeparator } from '../../../data/item-files.js';
 import type { TableDescription } from '../../../data/table.js';
 import { amount } from '../../../data/words.js';
 import { Dialog } from '../../../parts/dialog.js';
-import { backend } from '../../../state/connection.js';
-import { sentenceOf, tell } from '../../../state/notices.js';
+import { useAction } from '../../../state/action.js';
+import { sentenceOf } from '../../../state/notices.js';
+import type { Outcome } from '../../../state/undo-history.js';
+import type { Writer } from '../../../state/writer.js';
 import { type Look, lookAt } from './looking.js';
 import { Preview } from './preview.js';
 import { Putting, UNDO_MAX } from './putting.js';
@@ -30,7 +32,8 @@ export function ImportWindow({ table, onClose }: ImportWindowProps) {
   const [problem, setProblem] = useState<string>();
   /** The bytes that were read, while something is on its way. */
   const [read, setRead] = useState<number>();
-  const [isWriting, setWriting] = useState(false);
+  const action = useAction('notice');
+  const isWriting = action.isBusy.value;
   /** Another number for each thing that is done: what belongs to an earlier one stops. */
   const turn = useRef(0);
   useEffect(
@@ -64,13 +67,12 @@ export function ImportWindow({ table, onClose }: ImportWindowProps) {
     return () => clearTimeout(timer);
   }, [file, decimal]);
 
-  const write = async ({ survey, decimal: chosen }: Look, source: File) => {
+  const put = async (writer: Writer, { survey, decimal: chosen }: Look, source: File): Promise<Outcome> => {
     turn.current += 1;
     const mine = turn.current;
     const isStopped = () => mine !== turn.current;
-    const putting = new Putting(table, backend.value, replaces, survey.count);
+    const putting = new Putting(table, writer, replaces, survey.count);
     let failure: unknown;
-    setWriting(true);
     setRead(0);
     try {
       for await (const { entries, read: bytes } of entriesOf(source, survey, chosen)) {
@@ -81,17 +83,18 @@ export function ImportWindow({ table, onClose }: ImportWindowProps) {
     } catch (error) {
       failure = error;
     }
-    await putting.end();
+    putting.end();
     const why = failure === undefined ? '' : `; then failed: ${sentenceOf(failure)}`;
-    const isWhole = failure === undefined && putting.refused === 0;
-    const undo = putting.written > 0 ? putting.undo : undefined;
-    tell({
-      kind: isWhole ? 'done' : 'problem',
+    return {
       text: `${isStopped() ? 'Stopped. ' : ''}${putting.words}${why}`,
+      isProblem: failure !== undefined || putting.refused > 0,
       ...(putting.refusals && { list: putting.refusals }),
-      ...(undo && { undo }),
-    });
-    onClose();
+      undo: putting.written > 0 ? putting.undo : undefined,
+    };
+  };
+  const write = async (found: Look, source: File) => {
+    if (await action.run({ table: table.TableName, label: 'Importing items' }, (writer) => put(writer, found, source)))
+      onClose();
   };
 
   const stop = () => {

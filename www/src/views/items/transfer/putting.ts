@@ -1,15 +1,16 @@
 // Puts the items of a file into a table.
-import { type Backend, type Item, isRefusal } from '../../../backend/backend.js';
+import { type Item, isRefusal } from '../../../backend/backend.js';
 import { keyOf, type TableDescription } from '../../../data/table.js';
 import { amount, count } from '../../../data/words.js';
 import { creation } from '../../../data/writes.js';
 import { changes, rewritten } from '../../../state/changes.js';
 import { forEach } from '../../../state/each.js';
 import { sentenceOf } from '../../../state/notices.js';
-import { keep } from '../../../state/requests.js';
+import type { Undo } from '../../../state/undo-history.js';
+import type { Writer } from '../../../state/writer.js';
+import { undoOf } from '../undo.js';
 import type { Entry } from './entry.js';
 import { callWithRetry, writeBatch } from './retry.js';
-import { takeBack, type Written } from './taking-back.js';
 
 /** An import of more items cannot be taken back: the page would have to remember what they replaced. */
 export const UNDO_MAX = 1_000;
@@ -41,27 +42,26 @@ function groupsOf(all: readonly Numbered[], most: typeof BATCH): readonly (reado
 
 export class Putting {
   readonly #table: TableDescription;
-  readonly #region: Backend | undefined;
+  readonly #writer: Writer;
   /** True if items that are there give way. */
   readonly #replaces: boolean;
-  readonly #written: Map<string, Written> | undefined;
+  readonly #written: Map<string, { readonly before: Item | undefined; readonly after: Item }> | undefined;
   written = 0;
   left = 0;
   /** Items that could not be put, and why: the first of them each by its line. */
   refused = 0;
   readonly #refusals: { readonly line: number; readonly words: string }[] = [];
 
-  constructor(table: TableDescription, region: Backend | undefined, replaces: boolean, count: number) {
+  constructor(table: TableDescription, writer: Writer, replaces: boolean, count: number) {
     this.#table = table;
-    this.#region = region;
+    this.#writer = writer;
     this.#replaces = replaces;
     this.#written = count <= UNDO_MAX ? new Map() : undefined;
   }
 
   /** Takes back what was written; undefined if that is too much. */
-  get undo(): (() => Promise<void>) | undefined {
-    const written = this.#written;
-    return written && (() => takeBack(this.#table, [...written.values()], this.#region));
+  get undo(): Undo | undefined {
+    return this.#written && undoOf(this.#table, [...this.#written.values()]);
   }
 
   async put(entries: readonly Entry[], isStopped: () => boolean): Promise<void> {
@@ -82,19 +82,18 @@ export class Putting {
     else await forEach(all, (one) => this.#putOne(one), isStopped);
   }
 
-  /** Has everything kept, and told to the other views. */
-  async end(): Promise<void> {
-    await keep(this.#region);
+  /** Notifies the other views. */
+  end(): void {
     const { TableName: table } = this.#table;
     if (this.#written === undefined) rewritten.value = { table };
-    else changes.value = [...this.#written.values()].map(({ item }) => ({ table, key: keyOf(this.#table, item), item }));
+    else changes.value = [...this.#written.values()].map(({ after: item }) => ({ table, key: keyOf(this.#table, item), item }));
   }
 
   /** Makes items that are not there, all in one request: each has its condition, which a batch cannot have. */
   async #makeAll(group: readonly Numbered[]): Promise<void> {
     const TransactItems = group.map(({ item }) => ({ Put: creation(this.#table, item).input }));
     try {
-      await callWithRetry('TransactWriteItems', { TransactItems }, this.#region);
+      await callWithRetry('TransactWriteItems', { TransactItems }, this.#writer);
       for (const { item } of group) this.#note(item, undefined);
     } catch (error) {
       if (!isRefusal(error, 'TransactionCanceledException', 'ValidationException')) throw error;
@@ -113,8 +112,8 @@ export class Putting {
 
   #note(item: Item, old: Item | undefined): void {
     const id = JSON.stringify(keyOf(this.#table, item));
-    const before = this.#written?.get(id);
-    this.#written?.set(id, { item, old: before === undefined ? old : before.old });
+    const earlier = this.#written?.get(id);
+    this.#written?.set(id, { before: earlier === undefined ? old : earlier.before, after: item });
     this.written += 1;
   }
 
@@ -122,7 +121,7 @@ export class Putting {
     const { TableName } = this.#table;
     const input = this.#replaces ? { TableName, Item: item, ReturnValues: 'ALL_OLD' } : creation(this.#table, item).input;
     try {
-      this.#note(item, (await callWithRetry('PutItem', input, this.#region))['Attributes'] as Item | undefined);
+      this.#note(item, (await callWithRetry('PutItem', input, this.#writer))['Attributes'] as Item | undefined);
     } catch (error) {
       if (isRefusal(error, 'ConditionalCheckFailedException')) this.left += 1;
       else if (isRefusal(error, 'ValidationException')) this.#refuse(line, sentenceOf(error));
@@ -133,7 +132,7 @@ export class Putting {
   async #putBatch(batch: readonly Numbered[]): Promise<void> {
     const requests = batch.map(({ item }) => ({ PutRequest: { Item: item } }));
     try {
-      await writeBatch(this.#table.TableName, requests, this.#region);
+      await writeBatch(this.#table.TableName, requests, this.#writer);
       this.written += batch.length;
     } catch (error) {
       // One that cannot be put spoils the others.

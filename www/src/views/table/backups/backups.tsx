@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks';
 import type { TableDescription } from '../../../data/table.js';
 import { Field } from '../../../parts/field.js';
-import { sentenceOf, tell } from '../../../state/notices.js';
-import { change } from '../../../state/requests.js';
+import { useAction } from '../../../state/action.js';
+import { createBackup } from '../../../state/backups.js';
 import { address } from '../../../state/route.js';
 import { supports } from '../../../state/target.js';
 import { BackupList, useBackups } from './kept.js';
@@ -36,20 +36,17 @@ export function Backups({ table }: { table: TableDescription }) {
 
 function NewBackup({ table, onDone }: { table: string; onDone: () => Promise<void> }) {
   const [name, setName] = useState('');
-  const [problem, setProblem] = useState<string>();
+  const action = useAction('inline');
+  const problem = action.problem.value;
   const make = async (event: SubmitEvent) => {
     event.preventDefault();
-    try {
-      await change('CreateBackup', { TableName: table, BackupName: name });
-    } catch (error) {
-      setProblem(sentenceOf(error));
-      return;
-    }
-    setProblem(undefined);
-    // The name of the next one may be typed already.
-    setName((now) => (now === name ? '' : now));
-    await onDone();
-    tell({ kind: 'done', text: `Created the backup ${name} of ${table}` });
+    await action.run({ table, label: `Creating the backup ${name}` }, async (writer) => {
+      await createBackup(writer, table, name);
+      // The name of the next one may be typed already.
+      setName((now) => (now === name ? '' : now));
+      await onDone();
+      return { text: `Created the backup ${name} of ${table}` };
+    });
   };
   return (
     <form class="new-backup" onSubmit={(event) => void make(event)}>
@@ -63,7 +60,9 @@ function NewBackup({ table, onDone }: { table: string; onDone: () => Promise<voi
           onInput={(event) => setName(event.currentTarget.value)}
         />
       </Field>
-      <button type="submit">Create backup</button>
+      <button type="submit" {...action.attributes}>
+        Create backup
+      </button>
     </form>
   );
 }

@@ -1,47 +1,28 @@
 // Makes one item what it was, so that it can be taken back, and overwrites nothing that nobody has seen.
-import type { Backend } from '../../../backend/backend.js';
+import { differences, reversed, withDifferences } from '../../../data/changes.js';
 import { itemWords } from '../../../data/item-words.js';
 import type { TableDescription } from '../../../data/table.js';
-import { tell } from '../../../state/notices.js';
-import { create, expectedByUndo, remove, rewrite, showNow } from '../../items/drawer/writing.js';
+import type { Outcome } from '../../../state/undo-history.js';
+import type { Writer } from '../../../state/writer.js';
+import { create, remove, rewrite, showNow } from '../../items/drawer/writing.js';
+import { type ItemWrite, undoOf } from '../../items/undo.js';
 import type { Found } from './pairing.js';
 
-/** What has been written, and what takes it back: it answers false if somebody else has written the item since. */
-interface Deed {
-  readonly words: string;
-  readonly undo: () => Promise<boolean>;
-}
-
-export async function bringBack(table: TableDescription, found: Found, place: Backend): Promise<void> {
+export async function bringBack(writer: Writer, table: TableDescription, found: Found): Promise<Outcome> {
   const name = itemWords(table, found.key);
-  const deed = await write(table, found, place);
-  if (deed === undefined) {
-    await showNow(table, found.key, place);
-    tell({
-      kind: 'problem',
-      text: `${name} was modified after the comparison. Nothing was written; its current state is shown`,
-    });
-    return;
-  }
-  const undo = async () => {
-    if (await deed.undo()) return;
-    await showNow(table, found.key, place);
-    throw new Error('it has been changed since');
+  const written = await write(writer, table, found);
+  if (written !== undefined)
+    return { text: `${written.after ? 'Restored' : 'Deleted'} ${name}`, undo: undoOf(table, [written]) };
+  await showNow(table, found.key, writer.region);
+  return {
+    text: `${name} was modified after the comparison. Nothing was written; its current state is shown`,
+    isProblem: true,
   };
-  tell({ kind: 'done', text: `${deed.words} ${name}`, undo });
 }
 
-async function write(table: TableDescription, { was, is }: Found, place: Backend): Promise<Deed | undefined> {
-  if (was === undefined) {
-    if (is === undefined || !(await remove(table, is, place))) return undefined;
-    return { words: 'Deleted', undo: async () => (await create(table, is, place)) !== undefined };
-  }
-  if (is === undefined) {
-    const made = await create(table, was, place);
-    return made && { words: 'Restored', undo: async () => remove(table, await expectedByUndo(table, made, place), place) };
-  }
-  const written = await rewrite(table, is, was, place);
-  if (written === undefined) return undefined;
-  const undo = async () => (await rewrite(table, await expectedByUndo(table, written, place), is, place)) !== undefined;
-  return { words: 'Restored', undo };
+async function write(writer: Writer, table: TableDescription, { was, is }: Found): Promise<ItemWrite | undefined> {
+  if (was === undefined) return is && (await remove(writer, table, is)) ? { before: is, after: undefined } : undefined;
+  const after = await (is === undefined ? create(writer, table, was) : rewrite(writer, table, is, was));
+  // Other attributes may have changed since the comparison.
+  return after && { before: is && withDifferences(after, reversed(differences(is, was))), after };
 }

@@ -3,52 +3,52 @@ import { useState } from 'preact/hooks';
 import { BackupChoice } from '../../../parts/backup-choice.js';
 import { Dialog } from '../../../parts/dialog.js';
 import { Field } from '../../../parts/field.js';
+import { useAction } from '../../../state/action.js';
 import { sentenceOf } from '../../../state/notices.js';
+import type { Outcome, Task } from '../../../state/undo-history.js';
+import type { Writer } from '../../../state/writer.js';
 
 interface ConfirmWithBackupProps<Backup> {
-  readonly table: string;
+  readonly task: Task;
   readonly title: string;
   /** The label of the button, such as `Delete table`. */
-  readonly action: string;
+  readonly words: string;
   /** What the action deletes. */
   readonly children: ComponentChildren;
   readonly backupName: string;
-  readonly backUp: (name: string) => Promise<Backup>;
+  readonly backUp: (writer: Writer, name: string) => Promise<Backup>;
   /** `backup` is undefined unless the user has chosen one. */
-  readonly onConfirm: (backup: Backup | undefined) => Promise<void>;
+  readonly onConfirm: (writer: Writer, backup: Backup | undefined) => Promise<Outcome>;
   readonly onClose: () => void;
 }
 
 /** Confirms an action that deletes a table's data: the user types the table name, and may choose a backup. */
 export function ConfirmWithBackup<Backup>(props: ConfirmWithBackupProps<Backup>) {
-  const { table, title, action, children, backupName, backUp, onConfirm, onClose } = props;
+  const { task, title, words, children, backupName, backUp, onConfirm, onClose } = props;
+  const { table } = task;
   const [typed, setTyped] = useState('');
-  const [problem, setProblem] = useState<string>();
   const [hasBackup, setHasBackup] = useState(false);
-  const [isBusy, setBusy] = useState(false);
-  const run = async () => {
+  const action = useAction('inline');
+  const problem = action.problem.value;
+  const run = async (writer: Writer) => {
     let backup: Backup | undefined;
     try {
-      if (hasBackup) backup = await backUp(backupName);
+      if (hasBackup) backup = await backUp(writer, backupName);
     } catch (error) {
-      setProblem(`Nothing was changed, because the backup failed. ${sentenceOf(error)}`);
-      return;
+      throw new Error(`Nothing was changed, because the backup failed. ${sentenceOf(error)}`);
     }
-    await onConfirm(backup).then(onClose, (error: unknown) => setProblem(sentenceOf(error)));
+    return onConfirm(writer, backup);
   };
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
-    if (isBusy) return;
-    if (typed !== table) return setProblem(`The name does not match ${table}.`);
-    setBusy(true);
-    await run();
-    setBusy(false);
+    if (typed !== table) action.problem.value = `The name does not match ${table}.`;
+    else if (await action.run(task, run)) onClose();
   };
   return (
     <Dialog title={title} onClose={onClose}>
       <form class="sheet" onSubmit={(event) => void submit(event)}>
         <p>{children}</p>
-        <BackupChoice name={backupName} isChosen={hasBackup} isDisabled={isBusy} onChange={setHasBackup} />
+        <BackupChoice name={backupName} isChosen={hasBackup} isDisabled={action.isBusy.value} onChange={setHasBackup} />
         <Field label={`Type ${table} to confirm`} problem={problem}>
           <input
             autofocus
@@ -60,8 +60,8 @@ export function ConfirmWithBackup<Backup>(props: ConfirmWithBackupProps<Backup>)
           />
         </Field>
         <div class="row">
-          <button type="submit" class="danger" aria-disabled={isBusy}>
-            {action}
+          <button type="submit" class="danger" {...action.attributes}>
+            {words}
           </button>
           <button type="button" onClick={onClose}>
             Cancel

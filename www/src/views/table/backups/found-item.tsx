@@ -4,8 +4,7 @@ import { itemWords, valueWords } from '../../../data/item-words.js';
 import { isSameContent } from '../../../data/kv.js';
 import { visible } from '../../../data/plain-json.js';
 import { keyNamesOf, type TableDescription } from '../../../data/table.js';
-import { backend } from '../../../state/connection.js';
-import { sentenceOf, tell } from '../../../state/notices.js';
+import { useAction } from '../../../state/action.js';
 import { address } from '../../../state/route.js';
 import { idOf } from '../../items/grid/id.js';
 import { bringBack } from './bring-back.js';
@@ -38,21 +37,13 @@ interface FoundItemProps {
 
 /** An item that is not what it was: what differs, and a button that brings it back. */
 export function FoundItem({ table, read, found, kind }: FoundItemProps) {
-  const [isBusy, setIsBusy] = useState(false);
+  const action = useAction('notice');
   const name = itemWords(table, found.key);
   const isAsItWas = isBack(table, found);
   const words = isAsItWas ? 'Restored' : found.was === undefined ? 'Delete' : 'Restore';
   const act = async () => {
-    const place = backend.value;
-    if (isAsItWas || isBusy || place === undefined) return;
-    setIsBusy(true);
-    try {
-      await bringBack(table, found, place);
-    } catch (error) {
-      tell({ kind: 'problem', text: sentenceOf(error) });
-    } finally {
-      setIsBusy(false);
-    }
+    if (isAsItWas) return;
+    await action.run({ table: table.TableName, label: `Restoring ${name}` }, (writer) => bringBack(writer, table, found));
   };
   return (
     <li data-testid="found" data-back={isAsItWas}>
@@ -71,7 +62,8 @@ export function FoundItem({ table, read, found, kind }: FoundItemProps) {
         type="button"
         class={`small ${words === 'Delete' ? 'danger' : ''}`}
         aria-label={`${words}: ${name}`}
-        aria-disabled={isAsItWas || isBusy}
+        aria-disabled={isAsItWas}
+        {...action.attributes}
         onClick={() => void act()}
       >
         {words}

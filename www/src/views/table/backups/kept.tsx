@@ -4,9 +4,9 @@ import { Dialog } from '../../../parts/dialog.js';
 import { type Backup, listBackups } from '../../../state/backups.js';
 import { backend } from '../../../state/connection.js';
 import { useLatest } from '../../../state/latest.js';
-import { sentenceOf, tell } from '../../../state/notices.js';
-import { change } from '../../../state/requests.js';
+import { sentenceOf } from '../../../state/notices.js';
 import { supports } from '../../../state/target.js';
+import type { Writer } from '../../../state/writer.js';
 import { Confirm } from './confirm.js';
 import { RestoreForm } from './restore-form.js';
 
@@ -45,10 +45,10 @@ export function useBackups(table: string): Kept {
 export function BackupList({ backups, onChange }: { backups: readonly Backup[]; onChange: () => Promise<void> }) {
   const [opened, setOpened] = useState<{ readonly backup: Backup; readonly to: 'restore' | 'delete' }>();
   const close = () => setOpened(undefined);
-  const remove = async ({ BackupArn, BackupName }: Backup) => {
-    await change('DeleteBackup', { BackupArn });
+  const remove = async (writer: Writer, { BackupArn, BackupName }: Backup) => {
+    await writer.change('DeleteBackup', { BackupArn });
     await onChange();
-    tell({ kind: 'done', text: `Deleted the backup ${BackupName}` });
+    return { text: `Deleted the backup ${BackupName}` };
   };
   return (
     <>
@@ -102,7 +102,8 @@ export function BackupList({ backups, onChange }: { backups: readonly Backup[]; 
         <Confirm
           title={`Delete the backup ${opened.backup.BackupName}?`}
           words="Delete backup"
-          onConfirm={() => remove(opened.backup)}
+          task={{ table: opened.backup.TableName, label: `Deleting the backup ${opened.backup.BackupName}` }}
+          onConfirm={(writer) => remove(writer, opened.backup)}
           onClose={close}
         >
           The table is not affected.

@@ -3,11 +3,13 @@ import type { Document } from '../../../backend/backend.js';
 import type { TableDescription } from '../../../data/table.js';
 import { amount, dateAndTime } from '../../../data/words.js';
 import { Field } from '../../../parts/field.js';
+import { useAction } from '../../../state/action.js';
 import { backend } from '../../../state/connection.js';
 import { sentenceOf } from '../../../state/notices.js';
 import { regionTime } from '../../../state/region.js';
-import { call, change } from '../../../state/requests.js';
+import { call } from '../../../state/requests.js';
 import { isMetered, supports } from '../../../state/target.js';
+import type { Writer } from '../../../state/writer.js';
 import { Confirm } from './confirm.js';
 import { type Known, Moment } from './moment.js';
 
@@ -29,7 +31,8 @@ export function Recovery({ table: description }: { table: TableDescription }) {
   /** The period that somebody has written and not saved. */
   const [written, setWritten] = useState<number>();
   const days = written ?? setting?.days ?? MOST_DAYS;
-  const [problem, setProblem] = useState<string>();
+  const action = useAction('inline');
+  const problem = action.problem.value;
   /** Why what can be restored is not known. */
   const [trouble, setTrouble] = useState<string>();
   const [isLeaving, setIsLeaving] = useState(false);
@@ -58,15 +61,15 @@ export function Recovery({ table: description }: { table: TableDescription }) {
   }, [table, place]);
 
   const isOn = setting?.range !== undefined;
-  const set = async (PointInTimeRecoveryEnabled: boolean) => {
+  const set = async (writer: Writer, PointInTimeRecoveryEnabled: boolean) => {
     const PointInTimeRecoverySpecification = {
       PointInTimeRecoveryEnabled,
       ...(PointInTimeRecoveryEnabled && { RecoveryPeriodInDays: days }),
     };
-    await take(change('UpdateContinuousBackups', { TableName: table, PointInTimeRecoverySpecification }, place));
-    setProblem(undefined);
+    await take(writer.change('UpdateContinuousBackups', { TableName: table, PointInTimeRecoverySpecification }));
     // Another one may be written already.
     setWritten((now) => (now === written ? undefined : now));
+    return { text: PointInTimeRecoveryEnabled ? `Set PITR to ${amount(days, 'day')}` : 'Turned off PITR', isQuiet: true };
   };
   return (
     <section class="card">
@@ -86,7 +89,7 @@ export function Recovery({ table: description }: { table: TableDescription }) {
           class="period"
           onSubmit={(event) => {
             event.preventDefault();
-            set(true).catch((error: unknown) => setProblem(sentenceOf(error)));
+            void action.run({ table, label: 'Setting PITR' }, (writer) => set(writer, true));
           }}
         >
           <Field label="Recovery period (days)" problem={problem}>
@@ -99,7 +102,7 @@ export function Recovery({ table: description }: { table: TableDescription }) {
           </Field>
           {isOn ? (
             <>
-              <button type="submit" disabled={days === setting.days}>
+              <button type="submit" disabled={days === setting.days} {...action.attributes}>
                 Save period
               </button>
               <button type="button" class="danger" onClick={() => setIsLeaving(true)}>
@@ -107,14 +110,20 @@ export function Recovery({ table: description }: { table: TableDescription }) {
               </button>
             </>
           ) : (
-            <button type="submit" class="main" disabled={setting === undefined}>
+            <button type="submit" class="main" disabled={setting === undefined} {...action.attributes}>
               Turn on
             </button>
           )}
         </form>
       )}
       {isLeaving && (
-        <Confirm title="Turn off PITR?" words="Turn off" onConfirm={() => set(false)} onClose={() => setIsLeaving(false)}>
+        <Confirm
+          title="Turn off PITR?"
+          words="Turn off"
+          task={{ table, label: 'Turning off PITR' }}
+          onConfirm={(writer) => set(writer, false)}
+          onClose={() => setIsLeaving(false)}
+        >
           The table's recovery history is deleted. On-demand backups are kept.
         </Confirm>
       )}

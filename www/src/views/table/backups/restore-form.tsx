@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks';
 import { timeOfDay } from '../../../data/words.js';
 import { Field } from '../../../parts/field.js';
+import { useAction } from '../../../state/action.js';
 import { nameFor, restore, type Source } from '../../../state/backups.js';
 import { backend } from '../../../state/connection.js';
-import { sentenceOf, tell } from '../../../state/notices.js';
 import { onward } from '../../../state/route.js';
 import { supports } from '../../../state/target.js';
 
@@ -21,26 +21,18 @@ interface RestoreFormProps {
 /** Makes a new table of a backup or of the past, and goes there. */
 export function RestoreForm({ table, source, words, restorable, onDone }: RestoreFormProps) {
   const [written, setWritten] = useState<string>();
-  const [problem, setProblem] = useState<string>();
-  const [isBusy, setIsBusy] = useState(false);
+  const action = useAction('inline');
+  const problem = action.problem.value;
   const name = written ?? nameFor(table);
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
-    const place = backend.value;
-    const goOn = onward();
-    setIsBusy(true);
-    setProblem(undefined);
-    try {
-      await restore(name, source, place);
-    } catch (error) {
-      setProblem(sentenceOf(error));
-      return;
-    } finally {
-      setIsBusy(false);
-    }
-    onDone?.();
-    if (place === backend.value) goOn(['table', name, 'items']);
-    tell({ kind: 'done', text: `Restored ${name} from ${words}` });
+    await action.run({ table: name, label: `Restoring ${words}` }, async (writer) => {
+      const goOn = onward();
+      await restore(writer, name, source);
+      onDone?.();
+      if (writer.region === backend.value) goOn(['table', name, 'items']);
+      return { text: `Restored ${name} from ${words}` };
+    });
   };
   return (
     <form class="restore" onSubmit={(event) => void submit(event)}>
@@ -54,12 +46,12 @@ export function RestoreForm({ table, source, words, restorable, onDone }: Restor
           onInput={(event) => setWritten(event.currentTarget.value)}
         />
       </Field>
-      <button type="submit" class="main" disabled={isBusy || restorable !== undefined}>
+      <button type="submit" class="main" disabled={restorable !== undefined} {...action.attributes}>
         <span>Restore to {name}</span>
       </button>
       <small>
         {restorable === undefined
-          ? 'Items and indexes are restored. Stream, TTL, tags, resource policy, deletion protection and PITR settings are not.'
+          ? 'Items and indexes are restored. Stream, TTL, tags, resource policy, auto scaling, deletion protection and PITR settings are not.'
           : `The table can be restored to this time after ${timeOfDay(restorable)}.${supports('pastReads') ? ' Single items can be restored now.' : ''}`}
       </small>
     </form>

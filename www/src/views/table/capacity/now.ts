@@ -2,11 +2,13 @@
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import type { AutoscaleOptions, Autoscaling } from 'snowglobe';
-import type { Backend, Document } from '../../../backend/backend.js';
+import { type Backend, type Document, ServiceError } from '../../../backend/backend.js';
 import type { TableDescription } from '../../../data/table.js';
 import { backend } from '../../../state/connection.js';
-import { call, change, keep } from '../../../state/requests.js';
-import { readTable } from '../../../state/tables.js';
+import { withDeadline } from '../../../state/requests.js';
+import { currentTable, readTable } from '../../../state/tables.js';
+import { type Undo, UndoConflictError } from '../../../state/undo-history.js';
+import type { Writer } from '../../../state/writer.js';
 import type { Mode } from './settings.js';
 
 /** What is set for a table or an index. */
@@ -77,17 +79,17 @@ export function modeOf(places: readonly Place[]): Mode {
 }
 
 /** Sets the capacity of a table and its indexes, and what moves of it. */
-export async function set(TableName: string, places: readonly Place[], region: Backend | undefined): Promise<void> {
-  const { Table } = await call('DescribeTable', { TableName }, region);
-  const request = requestOf(Table as TableDescription, places);
+export async function set(writer: Writer, TableName: string, places: readonly Place[]): Promise<void> {
+  const { region } = writer;
+  const request = requestOf(await currentTable(TableName, region), places);
   const move = async (IndexName: string | undefined, scaling: ScalingChange) => {
     const { read, write } = scaling;
-    if (read !== undefined || write !== undefined) await region?.autoscale({ TableName, IndexName, read, write });
+    if (read !== undefined || write !== undefined) await writer.autoscale({ TableName, IndexName, read, write });
   };
   const before = new Map<string | undefined, Autoscaling>();
   // Capacity with bounds would not stay below them.
   for (const { index: IndexName, scaling } of places) {
-    const now = (await region?.autoscale({ TableName, IndexName }).catch(() => undefined)) ?? {};
+    const now = await scalingOf(region, TableName, IndexName);
     before.set(IndexName, now);
     await move(IndexName, {
       read: now.read && !scaling.read ? null : undefined,
@@ -95,16 +97,47 @@ export async function set(TableName: string, places: readonly Place[], region: B
     });
   }
   try {
-    if (request !== undefined) await change('UpdateTable', request, region);
+    if (request !== undefined) await writer.change('UpdateTable', request);
   } catch (error) {
     for (const [index, scaling] of before) await move(index, scaling);
     throw error;
   }
   for (const { index, scaling } of places) await move(index, scaling);
-  await keep(region);
+  await writer.flush();
   if (region !== backend.value) return;
   await readTable(TableName);
   changes.value += 1;
+}
+
+/** Sets `before` again, if the table and each of its indexes still have the setting of `after`. */
+export function undoOfSet(TableName: string, before: readonly Place[], after: readonly Place[]): Undo {
+  // A failed attempt leaves a mixture of both settings.
+  let isStarted = false;
+  return async (writer) => {
+    for (const [index, units] of isStarted ? [] : unitsOf(await currentTable(TableName, writer.region))) {
+      const now = settingOf({ index, units, scaling: await scalingOf(writer.region, TableName, index) });
+      if (!after.some((place) => settingOf(place) === now)) throw new UndoConflictError('the capacity has been changed since');
+    }
+    try {
+      await set(writer, TableName, before);
+    } finally {
+      isStarted ||= writer.hasWritten || writer.isUncertain;
+    }
+  };
+}
+
+/** What was chosen for a table or an index, for comparisons. It omits the units that auto scaling moves. */
+function settingOf({ index, units, scaling: { read, write } }: Place): string {
+  const bounds = [read, write].map((target) => target && [target.min, target.max, target.target]);
+  return JSON.stringify([index, units && [bounds[0] ?? units.ReadCapacityUnits, bounds[1] ?? units.WriteCapacityUnits]]);
+}
+
+/** The auto scaling of a table or an index. It has none if the database rejects the question. */
+export function scalingOf(region: Backend, TableName: string, IndexName: string | undefined): Promise<Autoscaling> {
+  return withDeadline(region, () => region.autoscale({ TableName, IndexName })).catch((error: unknown) => {
+    if (region.kind === 'endpoint' && !(error instanceof ServiceError)) throw error;
+    return {};
+  });
 }
 
 type ScalingChange = Pick<AutoscaleOptions, 'read' | 'write'>;

@@ -1,8 +1,6 @@
-import { useState } from 'preact/hooks';
 import { Problem } from '../../../parts/problem.js';
-import { backend } from '../../../state/connection.js';
-import { sentenceOf, tell } from '../../../state/notices.js';
-import { type Place, set, type Units } from './now.js';
+import { useAction } from '../../../state/action.js';
+import { type Place, set, type Units, undoOfSet } from './now.js';
 import { ACCESSES, MODES, type Mode } from './settings.js';
 import type { Trials } from './trials.js';
 
@@ -15,33 +13,20 @@ interface UseProps {
 
 /** Gives the table the capacity that was tried. */
 export function Use({ table, places, trials, mode }: UseProps) {
-  const [isBusy, setBusy] = useState(false);
-  const [problem, setProblem] = useState<string>();
+  const action = useAction('inline');
   const next = places.map((place) => triedPlace(place, trials, mode));
-  const use = async () => {
-    const region = backend.value;
-    setBusy(true);
-    try {
-      await set(table, next, region);
-      setProblem(undefined);
-      tell({
-        kind: 'done',
-        text: `Updated the capacity of ${table}: ${MODES[mode].toLowerCase()}`,
-        undo: () => set(table, places, region),
-      });
-    } catch (error) {
-      setProblem(sentenceOf(error));
-    } finally {
-      setBusy(false);
-    }
-  };
+  const use = () =>
+    action.run({ table, label: 'Updating the capacity' }, async (writer) => {
+      await set(writer, table, next);
+      return { text: `Updated the capacity of ${table}: ${MODES[mode].toLowerCase()}`, undo: undoOfSet(table, places, next) };
+    });
   const isSet = JSON.stringify(next) === JSON.stringify(places);
   return (
     <div class="use">
-      <button type="button" class="main" disabled={isBusy || isSet} onClick={() => void use()}>
+      <button type="button" class="main" disabled={isSet} {...action.attributes} onClick={() => void use()}>
         {isSet ? 'Current setting' : 'Apply settings'}
       </button>
-      <Problem words={problem} />
+      <Problem words={action.problem.value} />
     </div>
   );
 }

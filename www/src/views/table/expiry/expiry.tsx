@@ -4,12 +4,14 @@ import { keyNamesOf, type TableDescription } from '../../../data/table.js';
 import { amount, count } from '../../../data/words.js';
 import { Field } from '../../../parts/field.js';
 import { Problem } from '../../../parts/problem.js';
+import { useAction } from '../../../state/action.js';
 import { createBackup } from '../../../state/backups.js';
 import { backend } from '../../../state/connection.js';
 import { useLatest } from '../../../state/latest.js';
-import { sentenceOf, tell } from '../../../state/notices.js';
-import { call, change } from '../../../state/requests.js';
+import { sentenceOf } from '../../../state/notices.js';
+import { call } from '../../../state/requests.js';
 import { isMetered, supports } from '../../../state/target.js';
+import type { Writer } from '../../../state/writer.js';
 import { ConfirmWithBackup } from '../backups/confirm-with-backup.js';
 import { useSample } from '../sample.js';
 import { Fates } from './fates.js';
@@ -26,13 +28,15 @@ export function Expiry({ table }: { table: TableDescription }) {
   const [current, setCurrent] = useState<string>();
   const [typed, setTyped] = useState('');
   const [isConfirming, setConfirming] = useState(false);
-  const [problem, setProblem] = useState<string>();
+  const action = useAction('inline');
   const names = [...useSample(table).keys()].filter((name) => !keyNamesOf(table).includes(name));
   const isOn = Boolean(current);
   const attribute = current || typed;
   const preview = useSurvey(table, attribute);
   const latest = useLatest();
-  const showError = (error: unknown) => setProblem(sentenceOf(error));
+  const showError = (error: unknown) => {
+    action.problem.value = sentenceOf(error);
+  };
   const read = () =>
     latest(call('DescribeTimeToLive', { TableName }, region), ({ TimeToLiveDescription }) => {
       const { TimeToLiveStatus, AttributeName = '' } = TimeToLiveDescription as Readonly<Record<string, string>>;
@@ -40,19 +44,21 @@ export function Expiry({ table }: { table: TableDescription }) {
     }).catch(showError);
   useEffect(() => void read(), [TableName]);
 
-  const update = (Enabled: boolean) =>
-    change('UpdateTimeToLive', { TableName, TimeToLiveSpecification: { Enabled, AttributeName: attribute } }, region);
-  const turnOn = async (backupArn: string | undefined) => {
-    await update(true);
+  const update = async (writer: Writer, Enabled: boolean) => {
+    await writer.change('UpdateTimeToLive', { TableName, TimeToLiveSpecification: { Enabled, AttributeName: attribute } });
     await read();
-    const backup = backupArn === undefined ? '' : `. The backup ${BACKUP_NAME} has all previous items`;
-    tell({ kind: 'done', text: `Turned on TTL for ${TableName}${backup}` });
   };
+  const turnOn = async (writer: Writer, backupArn: string | undefined) => {
+    await update(writer, true);
+    const backup = backupArn === undefined ? '' : `. The backup ${BACKUP_NAME} has all previous items`;
+    return { text: `Turned on TTL for ${TableName}${backup}` };
+  };
+  const turnOff = (writer: Writer) => update(writer, false).then(() => ({ text: 'Turned off TTL', isQuiet: true }));
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     if (!supports('writes')) return;
-    setProblem(undefined);
-    if (isOn) update(false).then(read, showError);
+    action.problem.value = undefined;
+    if (isOn) void action.run({ table: TableName, label: 'Turning off TTL' }, turnOff);
     else setConfirming(true);
   };
 
@@ -76,9 +82,9 @@ export function Expiry({ table }: { table: TableDescription }) {
           ))}
         </datalist>
         <p class="answer">DynamoDB deletes expired items within a few days, Snowglobe within five seconds.</p>
-        <Problem words={problem} />
+        <Problem words={action.problem.value} />
         {supports('writes') && (
-          <button type="submit" class={isOn ? undefined : 'main'} disabled={current === undefined}>
+          <button type="submit" class={isOn ? undefined : 'main'} disabled={current === undefined} {...action.attributes}>
             {isOn ? 'Turn off' : 'Turn on…'}
           </button>
         )}
@@ -98,11 +104,11 @@ export function Expiry({ table }: { table: TableDescription }) {
       )}
       {isConfirming && (
         <ConfirmWithBackup
-          table={TableName}
+          task={{ table: TableName, label: 'Turning on TTL' }}
           title={`Turn on TTL for ${TableName}?`}
-          action="Turn on TTL"
+          words="Turn on TTL"
           backupName={BACKUP_NAME}
-          backUp={(name) => createBackup(TableName, name, region)}
+          backUp={(writer, name) => createBackup(writer, TableName, name)}
           onConfirm={turnOn}
           onClose={() => setConfirming(false)}
         >

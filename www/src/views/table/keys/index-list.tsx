@@ -11,7 +11,8 @@ import { KEY_TYPES } from '../../../data/table-request.js';
 import { count, sizeOf } from '../../../data/words.js';
 import { Icon } from '../../../parts/icon.js';
 import { address } from '../../../state/route.js';
-import { isMetered, supports } from '../../../state/target.js';
+import { supports } from '../../../state/target.js';
+import type { Work } from '../../../state/undo-history.js';
 import { Confirm } from '../backups/confirm.js';
 import { deleteIndex, deleteVectorIndex } from './changes.js';
 import './index-list.css';
@@ -58,7 +59,7 @@ export function IndexList({ table }: { table: TableDescription }) {
                 </a>
               )}
               {isReadable && remove !== undefined && supports('writes') && (
-                <DeleteIndex name={name} onDelete={() => remove(table, name)} />
+                <DeleteIndex table={table.TableName} name={name} onDelete={(writer) => remove(writer, table, name)} />
               )}
             </td>
           </tr>
@@ -68,8 +69,8 @@ export function IndexList({ table }: { table: TableDescription }) {
   );
 }
 
-/** On a remote endpoint, an application may depend on the index, and Undo means a billed backfill. */
-function DeleteIndex({ name, onDelete }: { name: string; onDelete: () => Promise<void> }) {
+/** It asks first, because an application may depend on the index, and Undo needs a backfill. */
+function DeleteIndex({ table, name, onDelete }: { table: string; name: string; onDelete: Work }) {
   const [isConfirming, setConfirming] = useState(false);
   return (
     <>
@@ -78,7 +79,7 @@ function DeleteIndex({ name, onDelete }: { name: string; onDelete: () => Promise
         class="bare"
         title="Delete index"
         aria-label={`Delete the index ${name}`}
-        onClick={() => (isMetered() ? setConfirming(true) : void onDelete())}
+        onClick={() => setConfirming(true)}
       >
         <Icon name="close" />
       </button>
@@ -86,6 +87,8 @@ function DeleteIndex({ name, onDelete }: { name: string; onDelete: () => Promise
         <Confirm
           title={`Delete the index ${name}?`}
           words="Delete index"
+          canUndo={true}
+          task={{ table, label: `Deleting the index ${name}` }}
           onConfirm={onDelete}
           onClose={() => setConfirming(false)}
         >

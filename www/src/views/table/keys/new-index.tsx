@@ -3,6 +3,7 @@ import { definedType, type TableDescription } from '../../../data/table.js';
 import type { IndexDraft, KeyType } from '../../../data/table-request.js';
 import { Problem } from '../../../parts/problem.js';
 import { Segments } from '../../../parts/segments.js';
+import { useAction } from '../../../state/action.js';
 import { supports } from '../../../state/target.js';
 import type { Sample } from '../sample.js';
 import { addIndex, addVectorIndex, type VectorDraft } from './changes.js';
@@ -27,7 +28,7 @@ export function NewIndex({ table, sample, wish }: NewIndexProps) {
   // The items may be read later than the page is seen.
   const vector = written ?? newVectorDraft(sample);
   const [types, setTypes] = useState<Readonly<Record<string, KeyType>>>({});
-  const [problem, setProblem] = useState<string>();
+  const action = useAction('inline');
   const typeOf = (name: string): KeyType =>
     (Object.hasOwn(types, name) ? types[name] : undefined) ?? knownType(table, sample, name);
   const choose = (next: keyof typeof KINDS) => {
@@ -36,10 +37,13 @@ export function NewIndex({ table, sample, wish }: NewIndexProps) {
   };
   const add = async (event: SubmitEvent) => {
     event.preventDefault();
-    const refused = await (kind === 'keys' ? addIndex(table, draft, typeOf) : addVectorIndex(table, vector));
-    setProblem(refused);
-    // The next index may be written already.
-    if (refused === undefined) setDraft((now) => (now === draft ? draftFor(undefined) : now));
+    const name = kind === 'keys' ? draft.name : vector.IndexName;
+    await action.run({ table: table.TableName, label: `Creating the index ${name}` }, async (writer) => {
+      await (kind === 'keys' ? addIndex(writer, table, draft, typeOf) : addVectorIndex(writer, table, vector));
+      // The next index may be written already.
+      setDraft((now) => (now === draft ? draftFor(undefined) : now));
+      return { text: `Created the index ${name}`, isQuiet: true };
+    });
   };
   return (
     <form class="card new-index" onSubmit={(event) => void add(event)}>
@@ -64,8 +68,8 @@ export function NewIndex({ table, sample, wish }: NewIndexProps) {
           <VectorFields draft={vector} known={[...sample.keys()]} onChange={setVector} />
         )}
       </div>
-      <Problem words={problem} />
-      <button type="submit" class="main">
+      <Problem words={action.problem.value} />
+      <button type="submit" class="main" {...action.attributes}>
         Create index
       </button>
     </form>

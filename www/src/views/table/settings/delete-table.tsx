@@ -1,32 +1,26 @@
 import { useState } from 'preact/hooks';
 import type { TableDescription } from '../../../data/table.js';
 import { amount } from '../../../data/words.js';
-import { backend } from '../../../state/connection.js';
-import { tell } from '../../../state/notices.js';
-import { change } from '../../../state/requests.js';
 import { onward } from '../../../state/route.js';
 import { readTables } from '../../../state/tables.js';
 import { isMetered } from '../../../state/target.js';
+import type { Undo } from '../../../state/undo-history.js';
+import type { Writer } from '../../../state/writer.js';
 import { ConfirmWithBackup } from '../backups/confirm-with-backup.js';
-import { prepareReturn, type Return } from './return.js';
+import { prepareReturn } from './return.js';
 
 /** Deletes a table after a confirmation. Undo restores it if the user has chosen a backup. */
 export function DeleteTable({ table, isProtected }: { table: TableDescription; isProtected: boolean }) {
   const { TableName, ItemCount } = table;
   const [isConfirming, setConfirming] = useState(false);
-  const region = backend.value;
   // DynamoDB's item count can be six hours old.
   const items = isMetered() ? 'all its items' : `its ${amount(ItemCount, 'item')}`;
-  const remove = async (backup: Return | undefined) => {
+  const remove = async (writer: Writer, undo: Undo | undefined) => {
     const goOn = onward();
-    await change('DeleteTable', { TableName }, region);
+    await writer.change('DeleteTable', { TableName });
     goOn(['tables']);
     await readTables();
-    tell({
-      kind: 'done',
-      text: `Deleted ${TableName} and ${items}`,
-      ...(backup && { undo: backup.bringBack }),
-    });
+    return { text: `Deleted ${TableName} and ${items}`, undo };
   };
   return (
     <>
@@ -35,11 +29,11 @@ export function DeleteTable({ table, isProtected }: { table: TableDescription; i
       </button>
       {isConfirming && (
         <ConfirmWithBackup
-          table={TableName}
+          task={{ table: TableName, label: 'Deleting the table' }}
           title={`Delete ${TableName}?`}
-          action="Delete table"
+          words="Delete table"
           backupName="before-deletion"
-          backUp={(name) => prepareReturn(table, name, region)}
+          backUp={(writer, name) => prepareReturn(writer, table, name)}
           onConfirm={remove}
           onClose={() => setConfirming(false)}
         >

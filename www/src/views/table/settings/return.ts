@@ -1,78 +1,62 @@
 // What brings a deleted table back: a backup, and the settings that a restore drops.
-import { type Backend, type Document, ServiceError } from '../../../backend/backend.js';
+import type { Backend, Document } from '../../../backend/backend.js';
 import type { TableDescription } from '../../../data/table.js';
 import { createBackup, restore } from '../../../state/backups.js';
 import { backend } from '../../../state/connection.js';
-import { sentenceOf, tell } from '../../../state/notices.js';
-import { call, change } from '../../../state/requests.js';
+import { call } from '../../../state/requests.js';
 import { onward } from '../../../state/route.js';
-import { readTable } from '../../../state/tables.js';
+import { currentTable } from '../../../state/tables.js';
+import type { Undo } from '../../../state/undo-history.js';
+import type { Writer } from '../../../state/writer.js';
+import { known, type Setting, scalingAndInsightsOf, settingBy, undoByRecreating } from '../recreation.js';
 import { tagsOf } from './table-tags.js';
 
-/** A request that sets something again. */
-type Step = readonly [operation: string, input: Document];
-
-/** A backup of a table that is about to be deleted. */
-export interface Return {
-  /** Restores the table under its name, with its settings. */
-  readonly bringBack: () => Promise<void>;
-}
-
-export async function prepareReturn(table: TableDescription, backupName: string, region: Backend | undefined): Promise<Return> {
-  const { TableName } = table;
-  const steps = await stepsFor(table, region);
-  const BackupArn = await createBackup(TableName, backupName, region);
-  const bringBack = async () => {
+/** Backs up a table that is about to be deleted. Returns the undo of that deletion. */
+export async function prepareReturn(writer: Writer, { TableName }: TableDescription, backupName: string): Promise<Undo> {
+  const settings = await settingsOf(await currentTable(TableName, writer.region), writer.region);
+  const BackupArn = await createBackup(writer, TableName, backupName);
+  const create = (undoer: Writer) => restore(undoer, TableName, { BackupArn });
+  const undo = undoByRecreating({ table: TableName, name: TableName, create, settings });
+  return async (undoer) => {
     const goOn = onward();
-    await restore(TableName, { BackupArn }, region);
-    const refused: string[] = [];
-    for (const [operation, input] of steps) {
-      await change(operation, input, region).catch((error: unknown) => refused.push(`${operation}: ${sentenceOf(error)}`));
-    }
-    if (region === backend.value) {
-      await readTable(TableName);
-      goOn(['table', TableName, 'items']);
-    }
-    if (refused.length === 0) tell({ kind: 'done', text: `Restored ${TableName}` });
-    else tell({ kind: 'problem', text: `Restored ${TableName}, but not all of its settings. ${refused.join(' ')}` });
+    const notice = await undo(undoer);
+    if (undoer.region === backend.value) goOn(['table', TableName, 'items']);
+    return notice;
   };
-  return { bringBack };
 }
 
-async function stepsFor(table: TableDescription, region: Backend | undefined): Promise<readonly Step[]> {
-  const { TableName, TableArn: ResourceArn, StreamSpecification, TableClassSummary } = table;
-  const [expiry, recovery, { Policy }, Tags] = await Promise.all([
+async function settingsOf(table: TableDescription, region: Backend): Promise<readonly Setting[]> {
+  const { TableName, TableArn: ResourceArn, StreamSpecification, TableClassSummary, GlobalSecondaryIndexes = [] } = table;
+  const indexes = [undefined, ...GlobalSecondaryIndexes.map(({ IndexName }) => IndexName)];
+  const [expiry, recovery, { Policy }, Tags, kinesis, ...ofIndexes] = await Promise.all([
     known(call('DescribeTimeToLive', { TableName }, region), {}),
     known(call('DescribeContinuousBackups', { TableName }, region), {}),
     known(call('GetResourcePolicy', { ResourceArn }, region), {}),
     known(tagsOf(ResourceArn, region), []),
+    known(call('DescribeKinesisStreamingDestination', { TableName }, region), {}),
+    ...indexes.map((index) => scalingAndInsightsOf(region, table, index)),
   ]);
   const { TimeToLiveStatus, AttributeName } = (expiry['TimeToLiveDescription'] ?? {}) as Document;
   const { PointInTimeRecoveryDescription = {} } = (recovery['ContinuousBackupsDescription'] ?? {}) as Document;
   const { PointInTimeRecoveryStatus, RecoveryPeriodInDays } = PointInTimeRecoveryDescription as Document;
-  const steps: (Step | false)[] = [
-    StreamSpecification?.StreamEnabled === true && ['UpdateTable', { TableName, StreamSpecification }],
-    TableClassSummary !== undefined && ['UpdateTable', { TableName, TableClass: TableClassSummary.TableClass }],
-    TimeToLiveStatus === 'ENABLED' && [
-      'UpdateTimeToLive',
-      { TableName, TimeToLiveSpecification: { Enabled: true, AttributeName } },
-    ],
-    Tags.length > 0 && ['TagResource', { ResourceArn, Tags }],
-    Policy !== undefined && ['PutResourcePolicy', { ResourceArn, Policy }],
-    PointInTimeRecoveryStatus === 'ENABLED' && [
-      'UpdateContinuousBackups',
-      { TableName, PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true, RecoveryPeriodInDays } },
-    ],
+  const destinations = (kinesis['KinesisDataStreamDestinations'] ?? []) as readonly Document[];
+  const settings: (Setting | false)[] = [
+    StreamSpecification?.StreamEnabled === true && settingBy('Stream', 'UpdateTable', { TableName, StreamSpecification }),
+    TableClassSummary !== undefined &&
+      settingBy('Table class', 'UpdateTable', { TableName, TableClass: TableClassSummary.TableClass }),
+    TimeToLiveStatus === 'ENABLED' &&
+      settingBy('TTL', 'UpdateTimeToLive', { TableName, TimeToLiveSpecification: { Enabled: true, AttributeName } }),
+    Tags.length > 0 && settingBy('Tags', 'TagResource', { ResourceArn, Tags }),
+    PointInTimeRecoveryStatus === 'ENABLED' &&
+      settingBy('PITR', 'UpdateContinuousBackups', {
+        TableName,
+        PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true, RecoveryPeriodInDays },
+      }),
+    ...ofIndexes.flat(),
+    destinations.some(({ DestinationStatus }) => DestinationStatus === 'ACTIVE') && { name: 'Kinesis streaming destination' },
+    Boolean(table.Replicas?.length) && { name: 'Replication to other regions' },
+    // It comes last, because it may deny the other requests.
+    Policy !== undefined && settingBy('Resource policy', 'PutResourcePolicy', { ResourceArn, Policy }),
   ];
-  return steps.filter((step) => step !== false);
-}
-
-/** What is answered, or else nothing where it is refused: whoever may not read a setting cannot set it again either. */
-async function known<Answer>(answer: Promise<Answer>, nothing: Answer): Promise<Answer> {
-  try {
-    return await answer;
-  } catch (error) {
-    if (error instanceof ServiceError) return nothing;
-    throw error;
-  }
+  return settings.filter((setting) => setting !== false);
 }

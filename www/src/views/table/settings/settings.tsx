@@ -4,7 +4,7 @@ import { CAPACITY_MODES } from '../../../data/table-request.js';
 import { Field } from '../../../parts/field.js';
 import { Problem } from '../../../parts/problem.js';
 import { Segments } from '../../../parts/segments.js';
-import { tell } from '../../../state/notices.js';
+import { useAction } from '../../../state/action.js';
 import { address } from '../../../state/route.js';
 import { supports } from '../../../state/target.js';
 import { update } from '../keys/changes.js';
@@ -22,7 +22,7 @@ export function Settings({ table }: { table: TableDescription }) {
         {supports('writes') && (
           <Capacity key={JSON.stringify([table.BillingModeSummary?.BillingMode, table.ProvisionedThroughput])} table={table} />
         )}
-        {supports('tags') && <Tags arn={table.TableArn} />}
+        {supports('tags') && <Tags table={table.TableName} arn={table.TableArn} />}
         {supports('writes') && <Protection table={table} />}
       </div>
     </div>
@@ -36,7 +36,7 @@ function Capacity({ table }: { table: TableDescription }) {
   const [mode, setMode] = useState(now);
   const [reads, setReads] = useState(table.ProvisionedThroughput?.ReadCapacityUnits || 5);
   const [writes, setWrites] = useState(table.ProvisionedThroughput?.WriteCapacityUnits || 5);
-  const [problem, setProblem] = useState<string>();
+  const action = useAction('inline');
   const save = async (event: SubmitEvent) => {
     event.preventDefault();
     const ProvisionedThroughput = { ReadCapacityUnits: reads, WriteCapacityUnits: writes };
@@ -48,10 +48,10 @@ function Capacity({ table }: { table: TableDescription }) {
       ProvisionedThroughput,
       ...(mode !== now && GlobalSecondaryIndexUpdates && { GlobalSecondaryIndexUpdates }),
     };
-    const refused = await update(table, { BillingMode: mode, ...(mode === 'PROVISIONED' && units) });
-    setProblem(refused);
-    if (refused === undefined)
-      tell({ kind: 'done', text: `Updated the capacity of ${table.TableName}: ${CAPACITY_MODES[mode].toLowerCase()}` });
+    await action.run({ table: table.TableName, label: 'Updating the capacity' }, async (writer) => {
+      await update(writer, table, { BillingMode: mode, ...(mode === 'PROVISIONED' && units) });
+      return { text: `Updated the capacity of ${table.TableName}: ${CAPACITY_MODES[mode].toLowerCase()}` };
+    });
   };
   return (
     <form class="card" onSubmit={(event) => void save(event)}>
@@ -73,8 +73,8 @@ function Capacity({ table }: { table: TableDescription }) {
           <a href={address(['table', table.TableName, 'capacity'])}>capacity simulation</a>.
         </small>
       )}
-      <Problem words={problem} />
-      <button type="submit" disabled={mode === now && mode === 'PAY_PER_REQUEST'}>
+      <Problem words={action.problem.value} />
+      <button type="submit" disabled={mode === now && mode === 'PAY_PER_REQUEST'} {...action.attributes}>
         Save capacity
       </button>
     </form>
@@ -83,15 +83,21 @@ function Capacity({ table }: { table: TableDescription }) {
 
 function Protection({ table }: { table: TableDescription }) {
   const isProtected = table.DeletionProtectionEnabled === true;
-  const turn = async () => {
-    const refused = await update(table, { DeletionProtectionEnabled: !isProtected });
-    if (refused !== undefined) tell({ kind: 'problem', text: refused });
+  const action = useAction('notice');
+  const turn = (event: Event) => {
+    // The box shows only the database's value.
+    event.preventDefault();
+    const setting = `${isProtected ? 'off' : 'on'} deletion protection`;
+    void action.run({ table: table.TableName, label: `Turning ${setting}` }, async (writer) => {
+      await update(writer, table, { DeletionProtectionEnabled: !isProtected });
+      return { text: `Turned ${setting}`, isQuiet: true };
+    });
   };
   return (
     <section class="card">
       <h2>Deletion</h2>
       <label class="row">
-        <input type="checkbox" checked={isProtected} onChange={() => void turn()} />
+        <input type="checkbox" checked={isProtected} {...action.attributes} onClick={turn} />
         Deletion protection
       </label>
       <DeleteTable table={table} isProtected={isProtected} />

@@ -3,40 +3,40 @@ import { visible } from '../../../data/plain-json.js';
 import { Field } from '../../../parts/field.js';
 import { Icon } from '../../../parts/icon.js';
 import { Problem } from '../../../parts/problem.js';
+import { useAction } from '../../../state/action.js';
 import { useLatest } from '../../../state/latest.js';
 import { sentenceOf } from '../../../state/notices.js';
-import { change } from '../../../state/requests.js';
 import { supports } from '../../../state/target.js';
 import { type Tag, tagsOf } from './table-tags.js';
 
 const NO_TAG: Tag = { Key: '', Value: '' };
 
 /** The tags of a table, to add to and to take from. */
-export function Tags({ arn }: { arn: string }) {
+export function Tags({ table, arn }: { table: string; arn: string }) {
   const [tags, setTags] = useState<readonly Tag[]>([]);
   const [added, setAdded] = useState(NO_TAG);
-  const [problem, setProblem] = useState<string>();
+  const action = useAction('inline');
   const latest = useLatest();
   const read = () =>
-    latest(tagsOf(arn), (found) => {
-      setTags(found);
-      setProblem(undefined);
+    latest(tagsOf(arn), setTags).catch((error: unknown) => {
+      action.problem.value = sentenceOf(error);
     });
-  const attempt = (work: () => Promise<void>) => work().catch((error: unknown) => setProblem(sentenceOf(error)));
-  useEffect(() => void attempt(read), [arn]);
+  useEffect(() => void read(), [arn]);
   const add = (event: SubmitEvent) => {
     event.preventDefault();
-    void attempt(async () => {
-      await change('TagResource', { ResourceArn: arn, Tags: [added] });
+    void action.run({ table, label: `Adding the tag ${added.Key}` }, async (writer) => {
+      await writer.change('TagResource', { ResourceArn: arn, Tags: [added] });
       // The next one may be typed already.
       setAdded((now) => (now === added ? NO_TAG : now));
       await read();
+      return { text: `Added the tag ${added.Key}`, isQuiet: true };
     });
   };
   const remove = (key: string) =>
-    attempt(async () => {
-      await change('UntagResource', { ResourceArn: arn, TagKeys: [key] });
+    action.run({ table, label: `Removing the tag ${key}` }, async (writer) => {
+      await writer.change('UntagResource', { ResourceArn: arn, TagKeys: [key] });
       await read();
+      return { text: `Removed the tag ${key}`, isQuiet: true };
     });
   return (
     <form class="card" onSubmit={add}>
@@ -49,7 +49,13 @@ export function Tags({ arn }: { arn: string }) {
             <li key={Key} class="tag">
               {visible(Key)}: {visible(Value)}
               {supports('writes') && (
-                <button type="button" class="link" aria-label={`Remove the tag ${Key}`} onClick={() => void remove(Key)}>
+                <button
+                  type="button"
+                  class="link"
+                  aria-label={`Remove the tag ${Key}`}
+                  {...action.attributes}
+                  onClick={() => void remove(Key)}
+                >
                   <Icon name="close" />
                 </button>
               )}
@@ -67,8 +73,12 @@ export function Tags({ arn }: { arn: string }) {
           </Field>
         </div>
       )}
-      <Problem words={problem} />
-      {supports('writes') && <button type="submit">Add tag</button>}
+      <Problem words={action.problem.value} />
+      {supports('writes') && (
+        <button type="submit" {...action.attributes}>
+          Add tag
+        </button>
+      )}
     </form>
   );
 }

@@ -2,9 +2,11 @@ import { useState } from 'preact/hooks';
 import type { TableDescription } from '../../../data/table.js';
 import { STREAM_VIEWS } from '../../../data/table-request.js';
 import { Code } from '../../../parts/code.js';
-import { tell } from '../../../state/notices.js';
+import { type Action, useAction } from '../../../state/action.js';
 import { waitWhile } from '../../../state/tables.js';
 import { isMetered, supports } from '../../../state/target.js';
+import type { Outcome } from '../../../state/undo-history.js';
+import type { Writer } from '../../../state/writer.js';
 import { update } from '../keys/changes.js';
 import { RecordList } from './record-list.js';
 import './stream.css';
@@ -15,6 +17,8 @@ type View = keyof typeof STREAM_VIEWS | '';
 export function Stream({ table }: { table: TableDescription }) {
   const { StreamSpecification, LatestStreamArn } = table;
   const view = (StreamSpecification?.StreamEnabled === true ? (StreamSpecification.StreamViewType ?? '') : '') as View;
+  // The form is replaced when the view type changes, which is also between the two steps of a change.
+  const action = useAction('notice');
   return (
     <div class="stream">
       {view === '' || LatestStreamArn === undefined ? (
@@ -30,7 +34,7 @@ export function Stream({ table }: { table: TableDescription }) {
       <div>
         <section class="card">
           <h2>Stream view type</h2>
-          {supports('writes') ? <ViewTypeForm key={view} table={table} view={view} /> : <p>{view || 'Off'}</p>}
+          {supports('writes') ? <ViewTypeForm key={view} table={table} view={view} action={action} /> : <p>{view || 'Off'}</p>}
           <small>
             {view !== '' && `Each record has ${STREAM_VIEWS[view]}. `}Records are kept for 24 hours. Changing the view type
             starts a new stream.
@@ -48,8 +52,10 @@ export function Stream({ table }: { table: TableDescription }) {
 }
 
 /** It needs Save, because an arrow key is enough to change a select, and that would end the stream. */
-function ViewTypeForm({ table, view }: { table: TableDescription; view: View }) {
+function ViewTypeForm({ table, view, action }: { table: TableDescription; view: View; action: Action }) {
   const [next, setNext] = useState(view);
+  const save = () =>
+    action.run({ table: table.TableName, label: 'Changing the stream' }, (writer) => turn(writer, table, view, next));
   return (
     <>
       <select aria-label="Stream view type" value={next} onChange={(event) => setNext(event.currentTarget.value as View)}>
@@ -59,7 +65,7 @@ function ViewTypeForm({ table, view }: { table: TableDescription; view: View }) 
         ))}
       </select>
       {next !== view && (
-        <button type="button" class="main" onClick={() => void turn(table, view, next)}>
+        <button type="button" class="main" {...action.attributes} onClick={() => void save()}>
           Save view type
         </button>
       )}
@@ -68,15 +74,13 @@ function ViewTypeForm({ table, view }: { table: TableDescription; view: View }) 
 }
 
 /** Switches the stream. One that is on must be off before it can hold something else. */
-async function turn(table: TableDescription, view: View, next: View): Promise<void> {
-  let problem: string | undefined;
-  if (view !== '') problem = await update(table, { StreamSpecification: { StreamEnabled: false } });
-  if (next !== '' && problem === undefined) {
-    // If this fails, the update reports why.
-    await waitWhile('UPDATING', table.TableName).catch(() => undefined);
-    problem = await update(table, { StreamSpecification: { StreamEnabled: true, StreamViewType: next } });
-  }
-  if (problem !== undefined) tell({ kind: 'problem', text: problem });
+async function turn(writer: Writer, table: TableDescription, view: View, next: View): Promise<Outcome> {
+  if (view !== '') await update(writer, table, { StreamSpecification: { StreamEnabled: false } });
+  if (next === '') return { text: 'Turned off the stream', isQuiet: true };
+  // If this fails, the update reports why.
+  await waitWhile('UPDATING', table.TableName, writer.region).catch(() => undefined);
+  await update(writer, table, { StreamSpecification: { StreamEnabled: true, StreamViewType: next } });
+  return { text: `Set the stream view type to ${next}`, isQuiet: true };
 }
 
 function programFor(name: string): string {
