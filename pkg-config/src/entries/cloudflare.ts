@@ -337,9 +337,6 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
    *
    * The next request creates a new database, but your constructor runs again only after an eviction.
    */
-  destroy(): Promise<void>;
-  // As a generic overload, it lets a subclass override the method with a parameter of its own.
-  destroy<Options extends DestroyOptions>(options?: Options): Promise<void>;
   destroy(options?: DestroyOptions): Promise<void> {
     return this.#host.destroy(options);
   }

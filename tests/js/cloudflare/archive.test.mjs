@@ -159,18 +159,11 @@ for (const [name, splitBytes] of Object.entries({ 'one object': undefined, 'a sp
 test('invalid calls delete nothing', async () => {
   const shop = await shopOf({ splitBytes: undefined, options: { archive: undefined } }, [1]);
   await assert.rejects(shop.wait(shop.db.flushArchive()), { name: 'TypeError', message: /option archive/ });
-  for (const options of [{ archive: 'delete' }, { archive: true }]) await assert.rejects(destroy(shop, options), TypeError);
+  for (const options of [{ archive: 'delete' }, { archive: true }, null, 'closed', { reason: 'closed' }])
+    await assert.rejects(destroy(shop, options), TypeError);
   await shop.deploy({ options: { archive: { storage: shop.bucket } } });
   for (const options of ['delete', { archiv: 'delete' }]) await assert.rejects(destroy(shop, options), TypeError);
   assert.deepEqual(await shop.items(), [itemOf(1)]);
-});
-
-test('without an archive, destroy() ignores an unrelated argument', async () => {
-  for (const argument of [null, 0, 'closed', { reason: 'closed' }]) {
-    const shop = await shopOf({ splitBytes: undefined, options: { archive: undefined } }, [1]);
-    await destroy(shop, argument);
-    assert.equal(shop.stored.length, 0);
-  }
 });
 
 test('a slow onAlarm() does not delay uploads', async () => {

@@ -134,11 +134,6 @@ export class Synced extends SnowglobeObject {
 export class Account extends SnowglobeObject {
   status = 'open';
   restore = (status: string) => status;
-
-  override async destroy(reason?: string): Promise<void> {
-    this.status = reason ?? 'closed';
-    await super.destroy();
-  }
 }
 
 export async function erase(stub: DurableObjectStub<Minimal>): Promise<void> {

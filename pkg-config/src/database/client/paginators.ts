@@ -67,8 +67,6 @@ async function* paginate<Input extends object, Output>(
 
 /** `Tables` is inferred from a typed client, and stays unknown for any other. */
 type IfTyped<Tables, Checked, Unchecked> = unknown extends Tables ? Unchecked : Checked;
-/** Blocks inference, as `NoInfer` does from TypeScript 5.4 on. */
-type Given<Tables> = [Tables][Tables extends unknown ? 0 : never];
 type Typed<Tables> = { readonly '~tables': Tables };
 type PageInput<Input, Tables, Name extends keyof Tables> = IfTyped<
   Tables,
@@ -129,8 +127,8 @@ interface BatchGets {
 /** Yields the response to a BatchGetItem, then the responses to retries of its unprocessed keys. */
 export function paginatedBatchGet<Item = Attributes, Tables = unknown>(
   config: { client: BatchGets | Typed<Tables> },
-  input: IfTyped<Tables, TypedBatchGetInput<Given<Tables>>, BatchGetInput>,
-): AsyncGenerator<IfTyped<Tables, TypedBatchGetOutput<Given<Tables>>, BatchGetOutput<Item>>, undefined>;
+  input: IfTyped<Tables, TypedBatchGetInput<NoInfer<Tables>>, BatchGetInput>,
+): AsyncGenerator<IfTyped<Tables, TypedBatchGetOutput<NoInfer<Tables>>, BatchGetOutput<Item>>, undefined>;
 export async function* paginatedBatchGet<Item>(
   config: { client: unknown },
   input: BatchGetInput,

@@ -70,8 +70,6 @@ export class ObjectArchive {
 
   /** Whether a `destroy()` with these options erases the archive. @throws TypeError */
   deletes(options: DestroyOptions = {}): boolean {
-    // Earlier releases ignored the argument.
-    if (this.host.settings.archive === undefined && options?.archive === undefined) return false;
     expect(isRecord(options), 'options', options, "an object such as { archive: 'delete' }");
     rejectUnknown('option', options, ['archive']);
     const { archive = 'retain' } = options;
