@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -11,9 +10,6 @@ import { openClient, partition, TASKS as STREAMING, TableName, task, verdicts } 
 import { incompressibleString } from '../support/incompressible.mjs';
 import { scaled } from '../support/scale.mjs';
 import { bundle, here, json, startWorkerd, worker } from './connect/workers.mjs';
-
-// Node 20 has none.
-globalThis.WebSocket ??= createRequire(createRequire(import.meta.url).resolve('miniflare'))('undici').WebSocket;
 
 const { StreamSpecification: _, ...TASKS } = STREAMING;
 const NOTES = { ...TASKS, TableName: 'Notes', StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' } };

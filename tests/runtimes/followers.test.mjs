@@ -41,7 +41,6 @@ test('each runtime follows and succeeds the others, and exits when it is idle', 
   await finish(idle);
   await finish(deno);
   assert.equal(await bun.send('add'), 3);
-  // On Linux, Node 20 and Bun have no address in common.
   const successor = run(...DENO, '--allow-net');
   assert.equal(await successor.send('add'), 4);
   await finish(bun);

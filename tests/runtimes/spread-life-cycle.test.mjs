@@ -2,7 +2,6 @@
 // tests/js/cloudflare/spread.test.mjs has the same rules under injected faults.
 
 import assert from 'node:assert/strict';
-import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -10,9 +9,6 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { followLive } from 'snowglobe/live';
 import { ALL, attribute, key } from '../support/definitions.mjs';
 import { bundle, here, startWorkerd, worker } from './connect/workers.mjs';
-
-// Node 20 has no WebSocket. Later versions have this one, which Miniflare installs.
-globalThis.WebSocket ??= createRequire(createRequire(import.meta.url).resolve('miniflare'))('undici').WebSocket;
 
 const TableName = 'Orders';
 const IndexName = 'ByGroup';

@@ -16,7 +16,6 @@ export function workingDirectory(): string {
 
 export function absolutePath(path: string, base = workingDirectory()): string {
   if (isPageBuild || base === '' || path === '') return path;
-  // Node has this since 20.16.
   const paths = process.getBuiltinModule?.('node:path');
   if (paths !== undefined) return paths.resolve(base, path);
   return (base.startsWith('/') ? /^\// : /^(?:[\\/]|[a-z]:)/i).test(path) ? path : `${base}/${path}`;

@@ -1,7 +1,5 @@
-// The entry of `snowglobe/testing` for those who import it. Some of what `loaded()` needs at once can only be imported: Vitest's hooks, and
-// Node's modules before Node 20.16. Those who `require` the package get it without this file, since `require` cannot wait.
-//
-// It leaves both under symbols that the other modules know by name: see `vitestHooks` and `hostRequire`.
+// The entry of `snowglobe/testing` for those who import it. `loaded()` needs Vitest's hooks at once, and they can only be imported, so this
+// leaves them under a symbol: see `vitestHooks`. Those who `require` the package get it without this file, since `require` cannot wait.
 
 // No bundler is to look for these modules.
 const load = (name: string): Promise<unknown> => import(/* @vite-ignore */ /* webpackIgnore: true */ name);
@@ -22,10 +20,6 @@ const host = globalThis as Record<symbol, unknown>;
 if ('__vitest_worker__' in globalThis) {
   // Without it, Vitest may still have its hooks among the globals.
   host[Symbol.for('snowglobe.vitest')] = await vitest().catch(() => undefined);
-}
-if (typeof process === 'object' && process.versions?.node !== undefined && process.getBuiltinModule === undefined) {
-  const { createRequire } = (await load('node:module')) as typeof import('node:module');
-  host[Symbol.for('snowglobe.require')] = createRequire(import.meta.url);
 }
 
 export * from '../tools/testing/testing.js';

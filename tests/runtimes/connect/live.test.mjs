@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -27,9 +26,7 @@ const IDLE_MS = 11_000;
 /** By URL, each connection's messages. */
 const connections = new Map();
 
-// Node 20 has no WebSocket. Later versions have this one, which Miniflare installs.
-const { WebSocket: NodeWebSocket } = createRequire(createRequire(import.meta.url).resolve('miniflare'))('undici');
-globalThis.WebSocket = class extends NodeWebSocket {
+globalThis.WebSocket = class extends WebSocket {
   messages = [];
 
   constructor(url) {

@@ -1,7 +1,6 @@
 // The package's views of wasm memory. All views are lost when the memory grows. So code that keeps one across a call into the
 // module asks `current` again, which costs one comparison.
 
-import { refuseHalfPairs } from './half-pairs.js';
 import { type NamePlace, NameTable } from './names.js';
 
 /** What of Node's Buffer the codec uses where there is one: copying text in and out without a TextDecoder's set-up cost. */
@@ -87,8 +86,6 @@ export class MemoryWindow {
     }
     const { read, written } = textEncoder.encodeInto(text, this.bytes.subarray(at, at + room));
     if (read === text.length) return written;
-    // Bun 1.1 stops at one.
-    refuseHalfPairs(text);
     throw new Error(`The host encoded only ${read} of a string's ${text.length} characters, so the request was not sent`);
   }
 

@@ -103,7 +103,6 @@ export function followLive<Item = Attributes>(
 ): () => void {
   if (typeof handler !== 'function' || typeof failed !== 'function')
     throw new TypeError('followLive() expects handler functions');
-  if (typeof WebSocket !== 'function') throw new TypeError('followLive() requires WebSocket: use Node.js 22 or later');
   if (typeof url !== 'string' && typeof url !== 'function' && !(url instanceof URL))
     throw new TypeError('followLive() expects a URL');
   const fixedUrl = typeof url === 'function' ? undefined : socketUrl(url);

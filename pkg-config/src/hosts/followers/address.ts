@@ -20,11 +20,8 @@ export const digestOf = (text: string): string => createHash('sha256').update(te
 /** The field `followers` of the lock file. Only handles with the same one share a directory. */
 export const announcementOf = (database: string): string => `${SOCKET_PROTOCOL}.${PROTOCOL} ${digestOf(database)}`;
 
-/** Node 20 pads an abstract name to 108 bytes, and Bun accepts at most 107. The other runtimes use both, and so share with either. */
-function abstractLengths({ bun, deno, node }: NodeJS.Dict<string>): number[] {
-  if (bun !== undefined) return [107];
-  return deno === undefined && Number.parseInt(node!, 10) < 22 ? [108] : [108, 107];
-}
+/** Bun accepts an abstract name of at most 107 bytes, and 0.8.0 on Node 20 pads it to 108. The other runtimes use both, and so share with either. */
+const abstractLengths = ({ bun }: NodeJS.Dict<string>): number[] => (bun === undefined ? [108, 107] : [107]);
 
 /** Those that this runtime can use. None is in the directory, where a socket would break copies and file watchers. */
 export function addressesOf(

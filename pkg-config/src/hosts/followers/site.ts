@@ -18,8 +18,7 @@ import { directoryMismatch } from './options.js';
 import { RemovalWatch } from './removal.js';
 import { Term } from './term.js';
 
-const UNREACHABLE =
-  'is in use by a process that does not respond to its followers. They must share a machine and its network, and cannot mix Node 20 with Bun';
+const UNREACHABLE = 'is in use by a process that does not respond to its followers. They must share a machine and its network';
 
 export class DirectorySite implements Site, CandidateSite {
   readonly name: string;

@@ -92,14 +92,10 @@ function abortable<Result>(read: (signal: AbortSignal) => Promise<Result>): Prom
   return Object.assign(read(controller.signal), { [abortRead]: () => controller.abort() });
 }
 
-/** Like `AbortSignal.any()`, which not all hosts have. */
 function attemptSignal(aborted: AbortSignal | null | undefined): AbortSignal {
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
-  if (!aborted) return timeout;
-  aborted.throwIfAborted();
-  const controller = new AbortController();
-  for (const signal of [timeout, aborted]) signal.onabort = () => controller.abort(signal.reason);
-  return controller.signal;
+  aborted?.throwIfAborted();
+  return aborted ? AbortSignal.any([timeout, aborted]) : timeout;
 }
 
 /** Object Lock requires a checksum. Some compatible stores reject `x-amz-checksum-*`, but all accept `Content-MD5`. */
