@@ -803,7 +803,7 @@ Resources:
       assert.deepEqual([await shop.count(), (await shop.stored()).sizes.own], [2, 5]);
     });
 
-    for (const options of [{ useSQLite: true }, { useSQLite: false }, { compatibilityDate: '2024-04-03' }]) {
+    for (const options of [{ useSQLite: true }, { useSQLite: false }, { compatibilityDate: '2025-05-05' }]) {
       test(`streams, TTL and alarms survive a reset with ${JSON.stringify(options)}`, async (t) => {
         const shop = await tenant(t, STREAMING, await ownIsolate(t, options));
         await shop.configure({ isHeld: true });

@@ -18,7 +18,7 @@ const LIMIT = { memoryLimitBytes: 64 * MB };
 /** The host evicts an object after ten seconds without requests. */
 const IDLE_MS = 11_000;
 const EVICTIONS = scaled(2, 10);
-const BACKENDS = { SQLite: { useSQLite: true }, 'key-value': { useSQLite: false, compatibilityDate: '2024-09-01' } };
+const BACKENDS = { SQLite: { useSQLite: true }, 'key-value': { useSQLite: false, compatibilityDate: '2025-05-05' } };
 
 let packed;
 let modules;

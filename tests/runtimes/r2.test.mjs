@@ -31,7 +31,7 @@ before(async () => {
     resourcePersistencePath: join(packed.project, 'r2'),
     workers: [
       worker('a', '2026-12-08'),
-      worker('b', '2024-06-01'),
+      { ...worker('b', '2024-06-01'), compatibilityFlags: ['enable_weak_ref'] },
       { ...worker('c', '2026-12-08'), bindings: { KEY: Array(32).fill(7) } },
     ],
   };

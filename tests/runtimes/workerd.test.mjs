@@ -123,7 +123,14 @@ describe('workerd', () => {
   });
 
   test('the oldest compatibility date does', async () => {
-    await worker(true, async (get) => assert.deepEqual(await get('/smoke'), EXPECTED), '2021-01-01');
+    await worker(true, async (get) => assert.deepEqual(await get('/smoke'), EXPECTED), '2025-05-05');
+  });
+
+  test('an earlier compatibility date is rejected at start-up', async () => {
+    await assert.rejects(
+      worker(true, (get) => get('/smoke'), '2025-05-04'),
+      /requires a compatibility_date of 2025-05-05/,
+    );
   });
 
   for (const useSQLite of [true, false]) {

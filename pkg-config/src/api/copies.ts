@@ -151,7 +151,7 @@ export async function pastOf(session: Session, ms: number, isPermanent: boolean,
     );
   }
   const clock = session.clock.fork();
-  const isLazy = isPermanent && session.isOpen && session.loader !== undefined && typeof WeakRef === 'function';
+  const isLazy = isPermanent && session.isOpen && session.loader !== undefined;
   return { local: isLazy ? pinnedAtClose(session, engine) : await session.holdStorage(() => pinned(session, engine)), clock };
 }
 

@@ -42,7 +42,7 @@ export async function outdate({ db, opened, versionChange }: DatabaseHandle, new
 }
 
 export class Location {
-  readonly #handles = new Set<{ deref(): DatabaseHandle | undefined }>();
+  readonly #handles = new Set<WeakRef<DatabaseHandle>>();
   readonly #running = new Set<Promise<unknown>>();
   #exclusive: Promise<unknown> | undefined;
   /** Identifies the calls of the `upgrade` that the exclusive work has started. */
@@ -115,9 +115,8 @@ export class Location {
   /** Lists a database until it is closed. That does not keep it from being garbage collected. */
   add(handle: DatabaseHandle): void {
     anchors.set(handle.opened.backend, handle);
-    // Older compatibility dates of workerd have no WeakRef.
-    const reference = typeof WeakRef === 'function' ? new WeakRef(handle) : { deref: () => handle };
     for (const other of this.#handles) if (other.deref() === undefined) this.#handles.delete(other);
+    const reference = new WeakRef(handle);
     this.#handles.add(reference);
     count(this.name, 1);
     const channel = this.channelName === undefined ? undefined : new BroadcastChannel(this.channelName);
@@ -157,7 +156,7 @@ export class Location {
     channel.close();
   }
 
-  #outdateOnMessage(channel: BroadcastChannel, reference: { deref(): DatabaseHandle | undefined }): void {
+  #outdateOnMessage(channel: BroadcastChannel, reference: WeakRef<DatabaseHandle>): void {
     let isClosed = false;
     channel.onmessage = channelListener(({ data }: MessageEvent) => {
       const handle = reference.deref();

@@ -5,23 +5,20 @@ import { untrackedTimeout } from './zones.js';
 type Timer = ReturnType<typeof setTimeout>;
 
 /** Cancels the timer of an owner that was collected: it could be days away. */
-const collected =
-  typeof FinalizationRegistry === 'function'
-    ? new FinalizationRegistry<{ cancel(): void }>((timer) => timer.cancel())
-    : undefined;
+let collected: FinalizationRegistry<{ cancel(): void }> | undefined;
 
 export class WeakTimer<Owner extends object> {
-  readonly #owner: { deref(): Owner | undefined };
+  readonly #owner: WeakRef<Owner>;
   readonly #fire: (owner: Owner) => void;
   #retained: Owner | undefined;
   #timer: Timer | undefined;
 
   /** `fire` must not capture the owner. */
   constructor(owner: Owner, fire: (owner: Owner) => void) {
-    // Workers with an old compatibility date have no weak references.
-    this.#owner = typeof WeakRef === 'function' ? new WeakRef(owner) : strongRef(owner);
+    this.#owner = new WeakRef(owner);
     this.#fire = fire;
-    collected?.register(owner, this);
+    collected ??= new FinalizationRegistry((timer) => timer.cancel());
+    collected.register(owner, this);
   }
 
   /** Replaces the pending call. It uses the global `setTimeout`, which tests may have replaced. */
@@ -46,5 +43,3 @@ export class WeakTimer<Owner extends object> {
     this.#timer = this.#retained = undefined;
   }
 }
-
-const strongRef = <Target>(target: Target): { deref(): Target } => ({ deref: () => target });

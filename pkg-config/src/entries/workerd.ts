@@ -11,6 +11,9 @@ import * as regions from '../emulator/regions/joined-regions.js';
 import { provideModule } from '../index.js';
 import module from '../snowglobe_wasm_bg.wasm';
 
+// At start-up, so that the deployment fails. No module may use weak references while it is evaluated.
+if (typeof WeakRef !== 'function') throw new Error('Snowglobe requires a compatibility_date of 2025-05-05 or later');
+
 // A module whose evaluation is terminated stays broken. So all that a Worker can use are evaluated at start-up, outside a request's CPU limit.
 storing.provideLazyModules({ lifeCycle, storing, unowned, encryption, template, archive, transfers, regions });
 

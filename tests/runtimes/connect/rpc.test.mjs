@@ -42,8 +42,8 @@ const get = (path) => workerd.dispatchFetch(`http://worker${path}`);
 
 test('requests and errors', (t) => report(t, get('/tests')));
 
-test('errors at the first compatibility date with RPC', async (t) => {
-  const old = start('2024-04-03', 'class');
+test('errors at the oldest supported compatibility date', async (t) => {
+  const old = start('2025-05-05', 'class');
   t.after(() => old.dispose());
   await report(t, old.dispatchFetch('http://worker/tests'));
 });

@@ -26,9 +26,7 @@ export class TerminationGuard {
   isInterrupted = false;
   #isInCall = false;
   readonly #holders = new Set<() => void>();
-  /** Older compatibility dates have no finalizers. */
-  readonly #finalizers =
-    typeof FinalizationRegistry === 'function' ? new FinalizationRegistry<() => void>((release) => release()) : undefined;
+  readonly #finalizers = new FinalizationRegistry<() => void>((release) => release());
 
   constructor(given: object) {
     const guarded = Object.entries(given).map(([name, value]) => [
@@ -72,11 +70,11 @@ export class TerminationGuard {
   retain(owner?: object): () => void {
     const release = (): void => {
       this.#holders.delete(release);
-      this.#finalizers?.unregister(release);
+      this.#finalizers.unregister(release);
       if (this.isInterrupted && !this.#isInCall) this.#discardIfUnused();
     };
     this.#holders.add(release);
-    if (owner !== undefined) this.#finalizers?.register(owner, release, release);
+    if (owner !== undefined) this.#finalizers.register(owner, release, release);
     return release;
   }
 

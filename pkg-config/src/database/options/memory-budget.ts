@@ -43,9 +43,8 @@ let lastRetryAt = 0;
 let waitingSince = 0;
 let pausedUntil = Number.NaN;
 
-/** It stays until it is collected. Only Workers lack weak references, and their databases are never flushed for each other. */
+/** It stays until it is collected. */
 export function addTenant(tenant: Tenant): void {
-  if (typeof WeakRef !== 'function') return;
   const ref = new WeakRef(tenant);
   collected ??= new FinalizationRegistry((dead) => tenants.delete(dead));
   collected.register(tenant, ref);

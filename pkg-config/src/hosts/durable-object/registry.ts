@@ -40,9 +40,8 @@ class Registry {
   readonly #loading = new Set<Lease>();
   /** Those that are kept although their owners were collected, the oldest first. */
   readonly #orphans = new Set<Lease>();
-  /** Frees what cannot be evicted once its owner is collected. Older compatibility dates have no finalizers. */
-  readonly #finalizers =
-    typeof FinalizationRegistry === 'function' ? new FinalizationRegistry<Lease>((lease) => this.collect(lease)) : undefined;
+  /** Frees what cannot be evicted once its owner is collected. */
+  #finalizers: FinalizationRegistry<Lease> | undefined;
 
   /** Registers a database that is about to be loaded. */
   grant(terms: LeaseTerms): Lease {
@@ -129,7 +128,8 @@ class Registry {
 
   /** Calls {@link collect} when `owner` is collected. */
   bind(lease: Lease, owner: object): void {
-    this.#finalizers?.register(owner, lease, lease);
+    this.#finalizers ??= new FinalizationRegistry((dead) => this.collect(dead));
+    this.#finalizers.register(owner, lease, lease);
   }
 
   revoke(lease: Lease): void {
