@@ -125,9 +125,8 @@ test('C5: tabs share this browser’s region, and one goes on when another is cl
   await second.close();
 });
 
-test('C5: where a tab with an earlier release has this browser’s region, another one says so, and offers to go on in memory or to try again', async () => {
+test('C5: where a tab that shares nothing has this browser’s region, another one says so, and offers to go on in memory or to try again', async () => {
   const first = await open('/create');
-  // Earlier releases have the database's lock, and no other.
   await first.evaluate(
     () => new Promise((resolve) => void navigator.locks.request('snowglobe:console', () => new Promise(() => resolve()))),
   );

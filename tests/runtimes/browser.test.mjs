@@ -91,7 +91,7 @@ describe('Chromium', () => {
     });
   }
 
-  test('a page with an earlier release, which shares nothing, keeps its database until it goes away', async () => {
+  test('a page that has the lock but shares nothing keeps its database until it goes away', async () => {
     const other = await browser.context.newPage();
     await other.goto(page.url());
     const open = () =>
@@ -107,7 +107,7 @@ describe('Chromium', () => {
     );
     await assert.rejects(
       open(),
-      /StorageError \(busy\): the database is open in another tab that runs an older release: reload that tab/,
+      /StorageError \(busy\): the database is open in another tab that does not share it: close that tab/,
     );
     await page.reload();
     await open();

@@ -165,44 +165,18 @@ function defineTests(browser) {
     }
   });
 
-  inPage('an owner is fenced when a tab of release 0.2.0 steals its lock', async (page) => {
-    const { failed, before, after } = await page.evaluate(async () => {
-      await store.put('kept', bytes('old'));
-      const owners = Object.keys(await raw()).filter((key) => key.startsWith('\0owner/'));
-      const before = await raw((entries) => {
-        for (const key of owners) {
-          entries.delete(key);
-          entries.put(new Uint8Array(1), key.replace('owner', 'lost'));
-        }
-        entries.put(new Uint8Array(1), '\0owner/123');
-      });
-      return { failed: await failure(store.delete('kept')), before, after: await raw() };
-    });
-    assert.deepEqual({ failed, after }, { failed: TAKEN, after: before });
-  });
-
-  onBothBackends('an owner of release 0.2.0 gets a lasting mark, and is displaced only where that stops it', async (page) => {
+  onBothBackends('a store with an owner key of release 0.2.0 opens, and its marks stay bounded', async (page) => {
     const seen = await page.evaluate(async () => {
-      const canDisplace = [await IndexedDbStorage.canDisplaceOwner('test')];
+      await store.put('kept', bytes('old'));
       await raw((entries) => entries.put(new Uint8Array(1), '\0owner/123'));
-      canDisplace.push(await IndexedDbStorage.canDisplaceOwner('test'));
       const counts = [];
       for (let n = 0; n < 14; n += 1) {
         await reopen();
         counts.push(Object.keys(await raw()).length);
       }
-      // A write as that release makes it.
-      const transaction = plain.transaction('entries', 'readwrite');
-      const entries = transaction.objectStore('entries');
-      const guard = entries.add(0, '\0lost/123');
-      entries.delete('\0lost/123');
-      entries.put(bytes('1'), 'stale');
-      transaction.commit();
-      const isStopped = (await store.get('stale')) === undefined;
-      return { canDisplace, isStopped, guard: guard.error?.name, growth: counts.at(-1) - counts.at(-4) };
+      return { kept: await text('kept'), hasOwner: '\0owner/123' in (await raw()), growth: counts.at(-1) - counts.at(-4) };
     });
-    const { isStopped } = seen;
-    assert.deepEqual(seen, { canDisplace: [true, isStopped], isStopped, guard: 'ConstraintError', growth: 0 });
+    assert.deepEqual(seen, { kept: 'old', hasOwner: false, growth: 0 });
   });
 
   inPage('a connection that Safari has lost is opened again', async (page) => {

@@ -90,39 +90,26 @@ simulate('a client follows the reason of an outage, although no event reports a 
   await db.close();
 });
 
-simulate('a client understands the statuses of this and of earlier releases', async () => {
-  const eventOf = (state, kind) => ({ storage: { state, ...fixture.faults[kind] } });
-  const histories = [
-    [
-      [{ faults: pick('space', 'checkpoint') }, 200],
-      [{ faults: pick('read', 'space') }, 503],
-      [eventOf('failing', 'space'), 503],
-      [{ faults: pick('write', 'space') }, 503],
-      [{ faults: { read: 'malformed' } }, 503],
-      [{ faults: { later: fixture.faults.write } }, 200],
-    ],
-    [
-      [eventOf('failing', 'write'), 503],
-      [eventOf('growing', 'checkpoint'), 503],
-      [eventOf('failing', 'space'), 200],
-      [eventOf('unreadable', 'read'), 503],
-      [{ storage: { state: 'saved' } }, 200],
-    ],
+simulate('a client understands the statuses of the fixture, and ignores other faults', async () => {
+  const changes = [
+    [{ faults: pick('read', 'space') }, 503],
+    [{ storage: { state: 'failing', ...fixture.faults.space } }, 503],
+    [{ faults: pick('write', 'space') }, 503],
+    [{ faults: { read: 'malformed' } }, 503],
+    [{ faults: { later: fixture.faults.write } }, 200],
   ];
-  for (const [[first, firstStatus], ...changes] of histories) {
-    const [ownerPort, port] = linkedPorts();
-    const send = (message, fields) =>
-      ownerPort.postMessage({ snowglobe: { ...message, status: { ...fixture.status, ...fields } } });
-    ownerPort.addEventListener('message', () => send(fixture.welcome, first), { once: true });
-    const client = await Snowglobe.connect(port);
-    client.on('storage', () => {});
-    assert.equal(await readiness(client), firstStatus);
-    for (const [fields, status] of changes) {
-      send({ kind: 'status', owner: fixture.welcome.owner }, fields);
-      await host.sleep(10);
-      assert.equal(await readiness(client), status, JSON.stringify(fields));
-    }
-    ownerPort.postMessage({ snowglobe: { kind: 'leave', owner: fixture.welcome.owner } });
-    await client.close();
+  const [ownerPort, port] = linkedPorts();
+  const send = (message, fields) =>
+    ownerPort.postMessage({ snowglobe: { ...message, status: { ...fixture.status, ...fields } } });
+  ownerPort.addEventListener('message', () => send(fixture.welcome, { faults: pick('space', 'checkpoint') }), { once: true });
+  const client = await Snowglobe.connect(port);
+  client.on('storage', () => {});
+  assert.equal(await readiness(client), 200);
+  for (const [fields, status] of changes) {
+    send({ kind: 'status', owner: fixture.welcome.owner }, fields);
+    await host.sleep(10);
+    assert.equal(await readiness(client), status, JSON.stringify(fields));
   }
+  ownerPort.postMessage({ snowglobe: { kind: 'leave', owner: fixture.welcome.owner } });
+  await client.close();
 });

@@ -181,10 +181,10 @@ test('an owner with another protocol version', async (t) => {
 test('a client with another protocol version gets the fields that it needs to report that', async (t) => {
   const { port } = await served(t);
   port.postMessage({ snowglobe: { kind: 'who', from: 1, protocol: 2 } });
-  const { kind, owner, protocol, options, news } = await new Promise((resolve) =>
+  const { kind, owner, protocol, options } = await new Promise((resolve) =>
     port.once('message', ({ snowglobe }) => resolve(snowglobe)),
   );
-  assert.deepEqual([kind, typeof owner, protocol, options.region, news], ['welcome', 'number', PROTOCOL, 'local-1', {}]);
+  assert.deepEqual([kind, typeof owner, protocol, options.region], ['welcome', 'number', PROTOCOL, 'local-1']);
 });
 
 test('a BroadcastChannel that the application closes ends the connection', async (t) => {

@@ -27,7 +27,7 @@ import {
 import { Reclaimer } from './indexeddb-reclaimer.js';
 import type { SiteData } from './site-data.js';
 
-// No database's own keys begin like these. Release 0.2.0 uses them too: it puts `LOST + id` for every `OWNER + id` when it steals the lock.
+// No database's own keys begin like these.
 const RESERVED = '\0';
 const OWNER = '\0owner/';
 const LOST = '\0lost/';
@@ -129,14 +129,6 @@ export class Fence implements Ownership, SiteData {
       fence.close();
       throw error;
     }
-  }
-
-  /** False if the owner is of release 0.2.0, and this browser ignores the guard with which that release begins its writes, or has no room for its mark. */
-  static async canDisplaceOwner(connection: IndexedDbConnection): Promise<boolean> {
-    const owners = (await reservedKeys(connection)).filter((key) => key.startsWith(OWNER));
-    return (
-      owners.every((key) => ID.test(key)) || ((await abortRule(connection).catch(() => {})) === 'any' && hasRoom(connection))
-    );
   }
 
   #key(prefix: string, slot: number): string {
@@ -478,19 +470,11 @@ function refuseIfFailed(transaction: IDBTransaction, isCommitted: boolean, reque
   if (cause || !isCommitted) throw cause ?? transaction.error ?? aborted();
 }
 
-function reservedKeys(connection: IndexedDbConnection): Promise<string[]> {
+export function reservedKeys(connection: IndexedDbConnection): Promise<string[]> {
   return connection.transact('readonly', (entries, transaction) => {
     const keys = settled(keysOf(entries, RESERVED));
     transaction.commit();
     return keys;
-  });
-}
-
-function hasRoom(connection: IndexedDbConnection): Promise<boolean> {
-  return connection.transact('readwrite', (entries, transaction) => {
-    entries.put(MARK, PROBE);
-    transaction.commit();
-    return ended(transaction);
   });
 }
 

@@ -17,7 +17,7 @@ import {
   settled,
   storeName,
 } from './indexeddb-connection.js';
-import { Fence } from './indexeddb-fence.js';
+import { Fence, reservedKeys } from './indexeddb-fence.js';
 import { createInstance, INSTANCE_KEY, readInstance } from './indexeddb-instance.js';
 import { JournalReadAhead } from './indexeddb-journal.js';
 import type { SiteData } from './site-data.js';
@@ -139,9 +139,9 @@ export class IndexedDbStorage implements JournalStorage {
     );
   }
 
-  /** Whether opening the store would stop the writes of its present owner. */
-  static canDisplaceOwner(name: string, timeoutMs: number): Promise<boolean> {
-    return connected(name, { timeoutMs }, Fence.canDisplaceOwner).catch((error) => isEmptied(error) || Promise.reject(error));
+  /** Reads the store, and changes nothing. @throws StorageError `busy` if a suspended tab blocks it */
+  static async probe(name: string, timeoutMs: number): Promise<void> {
+    await connected(name, { timeoutMs }, reservedKeys).catch((error) => isEmptied(error) || Promise.reject(error));
   }
 
   /** Without Web Locks, a tab of release 0.2.0 ignores the fence, so the journal has to look for other writers. */

@@ -20,17 +20,7 @@ export function faultsOf(state: StorageState | undefined): Faults {
 
 export const areSameFaults = (a: Faults | undefined, b: Faults): boolean => a === b || JSON.stringify(a) === JSON.stringify(b);
 
-/** An owner of release 0.3.0 or earlier sends only its latest event. */
-function faultsOfEvent({ state, reason = 'failed', message }: Partial<NonNullable<Status['storage']>> = {}): Faults {
-  if (message === undefined) return NO_FAULTS;
-  return state === 'failing'
-    ? { write: { reason, message } }
-    : state === 'unreadable'
-      ? { read: { reason, message } }
-      : NO_FAULTS;
-}
-
-export function storageStateOf({ storage, faults = faultsOfEvent(storage) }: Status): StorageState {
+export function storageStateOf({ faults = NO_FAULTS }: Status): StorageState {
   const error = errorOf(faults.write ?? faults.space);
   return {
     isSaved: error === undefined,

@@ -85,7 +85,7 @@ export interface Status {
   readonly view?: ClusterView;
   /** The latest storage event. A welcome has it only while the storage fails. */
   readonly storage?: Omit<StorageEvent, 'error'> & Partial<Pick<ErrorSummary, 'message' | 'cause'>>;
-  /** Sent whole, in each welcome and after each change. Owners up to release 0.3.0 send only `storage`. */
+  /** Sent whole, in each welcome and after each change. */
   readonly faults?: Faults;
 }
 
@@ -111,8 +111,6 @@ export interface Welcome {
   readonly stored?: StoredIdentity | undefined;
   /** Set on a port if the database's tabs exclude each other's subscriptions by Web Locks: see mutex.ts. */
   readonly mutexScope?: string;
-  /** Protocol 2 reads this before it checks the version. */
-  readonly news: object;
 }
 
 export type OwnerMessage =

@@ -134,7 +134,7 @@ export class DatabaseServer {
       faults,
       writers: retries?.writers,
     };
-    const handshake = { owner, link: this.#link, protocol: PROTOCOL, hasPresence: this.#presence !== undefined, news: {} };
+    const handshake = { owner, link: this.#link, protocol: PROTOCOL, hasPresence: this.#presence !== undefined };
     const optional = { ...(setFrozen && { needsFreeze: true as const }), ...(mutexScope && { mutexScope }) };
     this.#transport.send({ kind: 'welcome', ...handshake, options, status, stored, ...optional });
     void this.#presence?.hold().then((lock) => this.#transport.send({ kind: 'presence', owner, lock }));

@@ -195,7 +195,10 @@ export default {
     ...HEALTH,
     file: 'hosts/remote/faults.js',
     find: 'const error = errorOf(',
-    replace: 'if (CANARY) faults = faultsOfEvent(storage); $&',
+    replace: `if (CANARY) {
+      const { state, reason = 'failed', message } = arguments[0].storage ?? {};
+      faults = message === undefined ? {} : { [{ failing: 'write', unreadable: 'read' }[state]]: { reason, message } };
+    } $&`,
     failsWith: '/ready differs',
   },
 };

@@ -146,8 +146,8 @@ export default {
   },
   'a takeover that IndexedDB blocks fails the requests': {
     file: TAB,
-    find: 'return this.#stall(canDisplace)',
-    replace: 'return CANARY || this.#stall(canDisplace)',
+    find: 'return this.#stall(failure)',
+    replace: 'return CANARY || this.#stall(failure)',
     ...STALLS,
   },
   'a candidate whose claim times out notifies the other tabs': {

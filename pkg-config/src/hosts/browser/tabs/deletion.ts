@@ -1,7 +1,7 @@
 // Deletes a database from IndexedDB. The data is removed before any tab is notified, because a handler may reload the page that deletes.
 // The rest is cleanup: it closes the database in all tabs, takes its lock, and drops the empty store.
 import { delay } from '../../../base/host-timers.js';
-import { StorageError } from '../../../base/storage-error.js';
+import type { StorageError } from '../../../base/storage-error.js';
 import { PortTransport } from '../../remote/transport.js';
 import { type HeldLock, holdLock, hostLocks, type LockManagerLike } from '../../remote/web-lock.js';
 import { IndexedDbStorage } from '../indexeddb.js';
@@ -66,7 +66,7 @@ async function commit(database: string, timeoutMs: number): Promise<boolean> {
   let isWiped = false;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     try {
-      if (!(await IndexedDbStorage.canDisplaceOwner(database, timeoutMs))) break;
+      await IndexedDbStorage.probe(database, timeoutMs);
       await IndexedDbStorage.erase(database, timeoutMs);
       return true;
     } catch (error) {
@@ -112,9 +112,8 @@ async function commitAndLock(
 }
 
 async function stealLock(locks: LockManagerLike, database: string, timeoutMs: number): Promise<HeldLock> {
-  if (await IndexedDbStorage.canDisplaceOwner(database, timeoutMs))
-    return holdLock(locks, storeName(database), { steal: true });
-  throw new StorageError('busy', `the database "${database}" is open in a tab that runs an older release: close that tab`);
+  await IndexedDbStorage.probe(database, timeoutMs);
+  return holdLock(locks, storeName(database), { steal: true });
 }
 
 async function haveTabsClosed(locks: LockManagerLike, database: string): Promise<boolean> {

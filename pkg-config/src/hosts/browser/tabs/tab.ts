@@ -922,20 +922,19 @@ export class Tab {
     const { held = [] } = await this.#locks.query();
     const leader = held.find(({ name }) => name === this.#name);
     const prefix = presenceLockName(this.#name, '');
+    // A holder without a presence lock is no leader, so it is silent although it runs. It may be restoring or deleting the database.
     if (leader !== undefined && !held.some(({ clientId, name }) => clientId === leader.clientId && name?.startsWith(prefix))) {
       return this.#opening?.reject(
-        new StorageError('busy', 'the database is open in another tab that runs an older release: reload that tab'),
+        new StorageError('busy', 'the database is open in another tab that does not share it: close that tab'),
       );
     }
-    // A leader that the fence cannot stop would acknowledge writes that are lost, so this tab waits for it. A failing storage shows at the opening.
-    const canDisplace = await IndexedDbStorage.canDisplaceOwner(this.#database, this.#timeoutMs).catch((error) =>
-      isBusy(error) ? error : true,
-    );
+    // A failing storage shows at the opening.
+    const failure = await IndexedDbStorage.probe(this.#database, this.#timeoutMs).catch((error) => error);
     const isCurrent = (): boolean => this.#isFollower && request === this.#lockRequest;
     // A leader that has responded meanwhile was only slow.
-    if (!canDisplace || this.#hasHeardLeader || !isCurrent() || request.signal.aborted) return;
+    if (this.#hasHeardLeader || !isCurrent() || request.signal.aborted) return;
     // In WebKit, a leader that is suspended during a transaction blocks all later ones, so no tab can replace it.
-    if (isBusy(canDisplace)) return this.#stall(canDisplace);
+    if (isBusy(failure)) return this.#stall(failure);
     request.abort();
     // If the request was granted meanwhile, this tab would steal the lock from itself.
     if ((await this.#isGranted) || !isCurrent()) return;
