@@ -7,7 +7,7 @@ import { sleep } from './simulated-object.mjs';
 import { PLAIN, range, Shop, TableName } from './spread-support.mjs';
 
 const { batchRequest, isBatch, parseBatch, splitResponses } = await load('integrations/cloudflare/batch-frames.js');
-const { parseResponse, requestFrame } = await load('integrations/cloudflare/protocol.js');
+const { goneFrame, parseResponse, requestFrame, withRouting } = await load('integrations/cloudflare/protocol.js');
 
 const template = { ...PLAIN, StreamSpecification: undefined };
 let connections = 0;
@@ -59,9 +59,6 @@ const appending = (n, padding = '', id = 0) => ({
   UpdateExpression: 'SET seen = list_append(if_not_exists(seen, :none), :n), padding = :padding',
   ExpressionAttributeValues: { ':none': [], ':n': [n], ':padding': padding },
 });
-
-/** The wrapper of the changelog, which responds as an earlier release does. */
-const rejectingBatches = (frame, send) => send(isBatch(frame) ? new Uint8Array(2) : frame);
 
 test('the writes of a turn take one RPC and one commit, also after lone writes', async () => {
   const { shop, rpcs, all, put } = open();
@@ -207,20 +204,18 @@ test('calls that can wait travel alone, and delay no other', async () => {
   assert.deepEqual(rpcs, [2, 1, 1, 1, 2]);
 });
 
-for (const [object, wrap] of [['a current object'], ['an object that rejects batches', rejectingBatches]]) {
-  test(`${object} gets calls in order across turns, split batches and lone calls, whatever the latency`, async () => {
-    const { shop, doc, stubs, all, get } = open({ wrap });
-    let latencyMs = 500;
-    shop.latencyMs = () => latencyMs--;
-    const calls = [];
-    for (const n of range(0, 150)) {
-      calls.push(n === 145 ? doc.transactWrite({ TransactItems: [{ Update: appending(n) }] }) : doc.update(appending(n)));
-      if (n < 10) await undefined;
-    }
-    const [{ seen }] = await all([get(0), ...calls]);
-    assert.deepEqual([seen, stubs.length], [range(0, 150), 1]);
-  });
-}
+test('an object gets calls in order across turns, split batches and lone calls, whatever the latency', async () => {
+  const { shop, doc, stubs, all, get } = open();
+  let latencyMs = 500;
+  shop.latencyMs = () => latencyMs--;
+  const calls = [];
+  for (const n of range(0, 150)) {
+    calls.push(n === 145 ? doc.transactWrite({ TransactItems: [{ Update: appending(n) }] }) : doc.update(appending(n)));
+    if (n < 10) await undefined;
+  }
+  const [{ seen }] = await all([get(0), ...calls]);
+  assert.deepEqual([seen, stubs.length], [range(0, 150), 1]);
+});
 
 test('connections to one object share a stub and its batches, and keep their call order', async () => {
   const { shop, binding, rpcs, stubs, all, get } = open();
@@ -285,15 +280,17 @@ test('tenants behind one wrapper share no stub, even if their ids have no text',
 });
 
 test('batches whose rejections arrive in reverse are resent in call order', async () => {
-  let latencyMs = 500;
-  const wrap = (frame, send) => {
-    if (isBatch(frame)) latencyMs -= 100;
-    const delayMs = isBatch(frame) ? latencyMs : 0;
-    return rejectingBatches(frame, send).then((response) => sleep(delayMs).then(() => response));
-  };
+  const delaysMs = [300, 200, 100];
+  const wrap = (frame, send) =>
+    delaysMs.length > 0 ? sleep(delaysMs.shift()).then(() => withRouting(goneFrame(), '')) : send(frame);
   const { doc, rpcs, all, get } = open({ wrap });
   const [{ seen }] = (await all([...range(0, 300).map((n) => doc.update(appending(n))), get(0)])).reverse();
-  assert.deepEqual([seen, rpcs.slice(0, 4)], [range(0, 300), [128, 128, 45, 1]]);
+  assert.deepEqual([seen, rpcs], [range(0, 300), [128, 128, 45, 128, 128, 45]]);
+});
+
+test('if a wrapper rejects a batch, each of its calls fails', async () => {
+  const { shop, outcomes, put } = open({ wrap: (_, send) => send(new Uint8Array(2)) });
+  assert.deepEqual([await outcomes([put(0), put(1)]), await shop.items()], [Array(2).fill('ProtocolVersionException'), []]);
 });
 
 test('a small call does not overtake large ones of its connection', async () => {

@@ -53,18 +53,6 @@ test('a shard that fails or hangs is unreachable, and the others are reported', 
   assert.deepEqual(ranges((await statusOf(shop, shop.connect())).shards), [['shop', '0'.repeat(16), 'f'.repeat(16)]]);
 });
 
-test('objects of an earlier release are listed without figures', async () => {
-  const { shop, shards } = await spreadShop();
-  const get = shop.get.bind(shop);
-  // `#status` becomes an operation that no release knows.
-  shop.get = (id) => ({ snowglobe: (frame, hint) => get(id).snowglobe(frame.with(3, 'x'.charCodeAt(0)), hint) });
-  assert.deepEqual(await statusOf(shop, shop.connect()), {
-    state: 'ok',
-    problems: [],
-    shards: shards.map(({ name, from, to }) => ({ name, from, to, isReachable: true })),
-  });
-});
-
 test('the age of a GSI change survives a restart', async () => {
   const { shop, firstId } = await spreadShop({ template: INDEXED });
   shop.fault = (operation) => (operation === '#peer' ? 'lose request' : undefined);

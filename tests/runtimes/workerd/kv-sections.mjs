@@ -160,16 +160,17 @@ export class Caller extends DurableObject {
   }
 
   /**
-   * The object rejects batches, as with the changelog's wrapper. Two are sent outside the section, and two inside, each in its own turn.
+   * Four batches are rejected, as for a stale map. Two are sent outside the section, and two inside, each in its own turn.
    * With `isReversed`, the first of each pair gets its rejection several round trips after the second.
    */
   async rejected(section, isReversed = false) {
     const key = `rejected:${section}:${isReversed}`;
     const rejections = [];
     const namespace = wrapped(this.env.KV, async (frame, send) => {
-      if (!isBatch(frame)) return send(frame);
+      if (!isBatch(frame) || rejections.length === 4) return send(frame);
       const number = rejections.push(Promise.withResolvers()) - 1;
-      const response = await send(new Uint8Array(2));
+      // The prefix is that of a routed response without a map.
+      const response = Uint8Array.of(1, 2, 0, 0, 0, 0, ...(await send(new Uint8Array(2))));
       rejections[number].resolve();
       if (!isReversed || number % 2 === 1) return response;
       await rejections[number + 1].promise;

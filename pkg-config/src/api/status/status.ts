@@ -65,8 +65,6 @@ export async function databaseStatus(source: StatusSource): Promise<DatabaseStat
     const { session } = backend;
     return await withTimeout(SHARD_TIMEOUT_MS, session ? run(session) : backend.control('database.status', [], run));
   } catch (error) {
-    // The owner runs an earlier release.
-    if (describeError(error).startsWith('Unknown control method')) return new Report(name).status;
     return unreachable(name, error, 'Open the database again');
   }
 }

@@ -67,7 +67,7 @@ export interface StatusProblem {
   readonly action: string;
 }
 
-/** The health of one shard. If it is unreachable or runs an earlier release, it has only `name`, `from`, `to` and `isReachable`. */
+/** The health of one shard. If it is unreachable, it has only `name`, `from`, `to` and `isReachable`. */
 export interface ShardStatus {
   /** The name of its Durable Object, or else that of the database. */
   readonly name: string;
@@ -139,8 +139,8 @@ export interface RestorableWindow {
   readonly from: number;
   /** The latest restorable time. It follows the last write, so it does not advance in an idle database. */
   readonly to: number;
-  /** When its values were last found in the bucket. An owner of an earlier release omits this and `incarnation`. */
-  readonly checkedAt?: number;
+  /** When its values were last found in the bucket. */
+  readonly checkedAt: number;
   /** The ID of the current incarnation, which this window describes. */
   readonly incarnation?: string;
   /** The periods in between that cannot be restored. */

@@ -13,11 +13,10 @@ export function within(window: RestorableWindow, from: number, to: number): Rest
   return { ...window, from, to, gaps };
 }
 
-/** The times that all shards can restore. The root comes first. A child of an earlier release reports no window, and limits nothing. */
+/** The times that all shards can restore. The root comes first. */
 export function commonWindow(statuses: readonly DatabaseStatus[]): RestorableWindow | undefined {
   const root = statuses[0]!.archive;
-  // The root of an earlier release has read all shards itself.
-  if (root?.checkedAt === undefined) return root;
+  if (root === undefined) return undefined;
   const isUnknown = ({ archive, problems }: DatabaseStatus): boolean =>
     archive === undefined
       ? problems.some(({ code }) => /^archive|^unreachable/.test(code))
@@ -26,7 +25,7 @@ export function commonWindow(statuses: readonly DatabaseStatus[]): RestorableWin
   const windows = statuses.flatMap(({ archive }) => archive ?? []);
   const limits = statuses.flatMap(({ shards }) => shards[0]?.archive?.incompleteFrom ?? []);
   const to = Math.min(Math.max(...windows.map((window) => window.to)), Math.min(...limits) - 1);
-  const checkedAt = Math.min(...windows.flatMap((window) => window.checkedAt ?? []));
+  const checkedAt = Math.min(...windows.map((window) => window.checkedAt));
   const gaps = windows.flatMap((window) => window.gaps);
   return to < root.from ? undefined : within({ ...root, checkedAt, gaps }, root.from, to);
 }

@@ -1,7 +1,6 @@
 // Sends an incoming request's calls to one object: those of a turn in batches, and all that overlap on one stub.
 // Cloudflare delivers the RPCs of a stub in order, so none has to wait for the response of another.
 import { AbortError } from '../../base/errors.js';
-import { elapsedMs } from '../../base/host-timers.js';
 import { SMALL_REQUEST_BYTES } from '../../hosts/durable-object/in-flight.js';
 import { BATCH_CALLS_MAX, batchRequest, splitResponses } from './batch-frames.js';
 import { BATCH_BYTES_MAX, BATCH_ITEMS_MAX, responseItems } from './batch-limits.js';
@@ -12,9 +11,6 @@ import { requestingUnits, type Target } from './shard-map.js';
 
 /** The response to a call that was not executed, because the map was stale. The router has a newer one. */
 export const MOVED = Symbol('moved');
-
-/** How long calls travel alone after an object of an earlier release has rejected a batch. */
-const UNBATCHED_MS = 60_000;
 
 export interface Call {
   /** Empty for an HTTP exchange. */
@@ -30,8 +26,6 @@ export interface Call {
 
 /** A connection's side of its lanes. */
 export interface Origin {
-  /** The time until which its calls travel alone. */
-  unbatchedUntil: number | undefined;
   /** Called when one of its attempts ends, before that is settled. */
   release(target: Target): void;
 }
@@ -44,15 +38,9 @@ export interface Attempt {
   reject(error: unknown): void;
 }
 
-/** Why an object has executed no call of a batch. */
-type Rejection = 'moved' | 'unsupported';
-
 const resolved = Promise.resolve();
 
 const isLarge = ({ call }: Attempt): boolean => call.frame.length - bodyStart(call.frame) > SMALL_REQUEST_BYTES;
-
-const isUnbatched = ({ origin }: Attempt): boolean =>
-  origin.unbatchedUntil !== undefined && elapsedMs() < origin.unbatchedUntil;
 
 /** Whether the runtime has refused to use another request's stub. That happens only if a scope's probe stops working. */
 const isForeignStub = (error: unknown): boolean =>
@@ -109,9 +97,7 @@ export class Lane {
     if (attempts.length === 0) return;
     // Behind an unconfirmed batch, a call is a batch of one: an object that rejects the former then rejects both.
     const mayOvertake = !this.#unconfirmed.isEmpty || (this.#largeInFlight > 0 && !isLarge(attempts[0]!));
-    if (attempts.some(isUnbatched)) {
-      this.#unconfirmed.settle(this.#unconfirmed.add(), () => this.#resend(attempts, 'unsupported'));
-    } else if (attempts.length > 1 || mayOvertake) void this.#sendBatch(attempts);
+    if (attempts.length > 1 || mayOvertake) void this.#sendBatch(attempts);
     else void this.#sendAlone(attempts[0]!);
   }
 
@@ -155,7 +141,7 @@ export class Lane {
 
   async #sendBatch(attempts: readonly Attempt[]): Promise<void> {
     const batch = this.#unconfirmed.add();
-    let rejection: Rejection | undefined;
+    let rejection: unknown;
     try {
       const { call: label } = attempts.find(({ call }) => !call.isRead) ?? attempts[0]!;
       const frames = attempts.map(({ call }) => call.frame);
@@ -166,20 +152,17 @@ export class Lane {
     } catch (error) {
       for (const attempt of attempts) this.#end(attempt).reject(error);
     }
-    this.#unconfirmed.settle(batch, rejection && (() => this.#resend(attempts, rejection)));
+    this.#unconfirmed.settle(batch, rejection ? () => this.#reject(attempts, rejection) : undefined);
   }
 
-  #receive(attempts: readonly Attempt[], routed: unknown): Rejection | undefined {
+  /** If the object has executed no call, returns the response for each. */
+  #receive(attempts: readonly Attempt[], routed: unknown): unknown {
     const response = this.router.learn(routed);
     let responses: readonly unknown[] | undefined = splitResponses(response);
     if (responses?.length !== attempts.length) {
       const failure = parseResponse(response);
       const isFailure = !(failure instanceof Uint8Array);
-      if (isFailure && isGone(failure)) {
-        if (response !== routed) return 'moved';
-        for (const { origin } of attempts) origin.unbatchedUntil = elapsedMs() + UNBATCHED_MS;
-        return 'unsupported';
-      }
+      if (isFailure && isGone(failure)) return response === routed ? response : MOVED;
       // One result cannot be that of each call, so it is reported as malformed.
       responses = attempts.map(() => (isFailure ? response : undefined));
     }
@@ -187,10 +170,7 @@ export class Lane {
     return undefined;
   }
 
-  #resend(attempts: readonly Attempt[], rejection: Rejection): void {
-    for (const attempt of this.#withoutCancelled(attempts)) {
-      if (rejection === 'moved') this.#end(attempt).resolve(MOVED);
-      else void this.#sendAlone(attempt);
-    }
+  #reject(attempts: readonly Attempt[], response: unknown): void {
+    for (const attempt of this.#withoutCancelled(attempts)) this.#end(attempt).resolve(response);
   }
 }

@@ -20,7 +20,6 @@ interface Membership {
 }
 
 export class Outbox extends RequestScope implements Origin {
-  unbatchedUntil: number | undefined;
   /** By the name of their object, the lanes on which it has calls in flight. */
   readonly #lanes = new Map<string | undefined, Membership>();
   readonly #router: Router;

@@ -1,6 +1,6 @@
 // `connect().status()`.
 import type { DatabaseStatus } from '../../api/status/types.js';
-import { isUnknownOperation, parseResponse, requestFrame } from './protocol.js';
+import { parseResponse, requestFrame } from './protocol.js';
 import { type Router, UNMAPPED_ROOT } from './router.js';
 import { ROOT, shardName } from './shard-map.js';
 import { gatherStatus, STATUS } from './status-gather.js';
@@ -20,7 +20,6 @@ export function connectionStatus(router: Router): Promise<DatabaseStatus> {
       );
       const body = parseResponse(router.learn(await send(requestFrame(operation, new Uint8Array(0)))), operation);
       if (body instanceof Uint8Array) return JSON.parse(new TextDecoder().decode(body));
-      if (isUnknownOperation(body)) return undefined;
       throw new Error(body.message ?? body.name);
     },
   });

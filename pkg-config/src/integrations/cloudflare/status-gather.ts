@@ -1,5 +1,5 @@
 // Gathers the status of a database from its objects. The caller asks each one itself, so that none depends on another.
-import { Report, SHARD_TIMEOUT_MS, unreachable, verdict, withTimeout } from '../../api/status/report.js';
+import { SHARD_TIMEOUT_MS, unreachable, verdict, withTimeout } from '../../api/status/report.js';
 import type { DatabaseStatus } from '../../api/status/types.js';
 import { commonWindow } from '../../api/status/window.js';
 import { retryDelay } from '../../base/retry-delay.js';
@@ -30,8 +30,8 @@ export interface ObjectStatus extends DatabaseStatus {
 
 export interface StatusTransport {
   readonly rootName: string;
-  /** Resolves with undefined if the object is of an earlier release. `database` is undefined for the root. */
-  ask(shard: number, database: string | undefined): Promise<ObjectStatus | undefined>;
+  /** `database` is undefined for the root. */
+  ask(shard: number, database: string | undefined): Promise<ObjectStatus>;
   /** Replaces the map of a root that has sent none. */
   cached(): KnownShards | undefined;
 }
@@ -53,10 +53,7 @@ async function withRetries<Result>(call: () => Promise<Result>): Promise<Result>
 export async function gatherStatus({ rootName, ask, cached }: StatusTransport): Promise<DatabaseStatus> {
   const statusOf = (shard: number, database?: string): Promise<ObjectStatus> => {
     const attempts = withRetries(() => ask(shard, database));
-    return withTimeout(SHARD_TIMEOUT_MS, attempts).then(
-      (status) => status ?? new Report('').status,
-      (error) => unreachable('', error, ACTION),
-    );
+    return withTimeout(SHARD_TIMEOUT_MS, attempts).catch((error) => unreachable('', error, ACTION));
   };
   const { known, ...root } = await statusOf(ROOT);
   if (root.shards.length === 0) return root;

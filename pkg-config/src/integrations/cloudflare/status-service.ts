@@ -7,7 +7,7 @@ import { deliveringSince } from '../../database/streams/streams.js';
 import type { ObjectService, ServiceHost } from './service.js';
 import { ROOT } from './shard-map.js';
 import { identityOf, type ShardHealth, useShard } from './spread/engine.js';
-import { decodeJson, encodeJson, NO_BYTES, UNKNOWN_CALL } from './spread/peers.js';
+import { decodeJson, encodeJson, NO_BYTES } from './spread/peers.js';
 import { gatherStatus, type KnownShards, type ObjectStatus, STATUS, STATUS_CALL } from './status-gather.js';
 import { sqliteBytes } from './stored-bytes.js';
 
@@ -29,11 +29,7 @@ export function statusFromObject(host: ServiceHost): Promise<DatabaseStatus> {
       const { session } = host.instance().database.backend;
       return session?.isOpen ? knownShards(session) : undefined;
     },
-    ask: (shard) =>
-      host.callShard(shard, STATUS_CALL, NO_BYTES).then(decodeJson<ObjectStatus>, (error: Error) => {
-        if (error.message.endsWith(UNKNOWN_CALL.message)) return undefined;
-        throw error;
-      }),
+    ask: (shard) => host.callShard(shard, STATUS_CALL, NO_BYTES).then(decodeJson<ObjectStatus>),
   });
 }
 

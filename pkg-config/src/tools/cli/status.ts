@@ -105,7 +105,7 @@ function statusLines({ state, problems, shards, archive }: DatabaseStatus): stri
     ['State', state],
     ...shards.flatMap(shardRows),
     ['Restorable', archive && period(archive)],
-    ['Checked', archive?.checkedAt === undefined ? undefined : new Date(archive.checkedAt).toISOString()],
+    ['Checked', archive && new Date(archive.checkedAt).toISOString()],
     ...(archive?.gaps ?? []).map((gap): Row => ['Gap', period(gap)]),
   ];
   return [

@@ -11,17 +11,13 @@ const RESPONSE_MS = 20_000;
 /** Bounds the replies that are kept for callers that never return. */
 const TICKETS_MAX = 256;
 
-/** An earlier release sends an empty body, and ignores this one. */
 interface Call {
   readonly argument?: string | undefined;
   readonly ticket?: string | undefined;
 }
 
-/**
- * While the work continues, a ticket for the next call, or null if either side is of an earlier release. An error travels as a value, so that
- * it keeps its class and is not retried.
- */
-type Reply<Result> = { result: Result } | { error: ReturnType<typeof summaryOf> } | { ticket: string } | null;
+/** While the work continues, a ticket for the next call. An error travels as a value, so that it keeps its class and is not retried. */
+type Reply<Result> = { result: Result } | { error: ReturnType<typeof summaryOf> } | { ticket: string };
 
 const replyOf = <Result>(work: Promise<Result>): Promise<Reply<Result>> =>
   work.then(
@@ -38,18 +34,18 @@ export function polled(work: (argument: string | undefined) => Promise<unknown>)
   const started = new Map<string, Promise<Reply<unknown>>>();
   let calls = 0;
   return async (body) => {
-    const call = body.length === 0 ? undefined : decodeJson<Call>(body);
+    const call = decodeJson<Call>(body);
     // After a reset, it may name another caller's work. That has begun after this caller's first call, and so serves it too.
-    const ticket = call?.ticket !== undefined && started.has(call.ticket) ? call.ticket : `${++calls} ${call?.argument}`;
-    const outcome = started.get(ticket) ?? replyOf(work(call?.argument));
+    const ticket = call.ticket !== undefined && started.has(call.ticket) ? call.ticket : `${++calls} ${call.argument}`;
+    const outcome = started.get(ticket) ?? replyOf(work(call.argument));
     started.delete(ticket);
     const { promise: response, resolve: respond } = Promise.withResolvers<Reply<unknown>>();
     waiting.add(respond);
     void outcome.then((reply) => {
-      for (const resolve of 'error' in reply! ? waiting : [respond]) resolve(reply);
+      for (const resolve of 'error' in reply ? waiting : [respond]) resolve(reply);
     });
     const reply = await within(RESPONSE_MS, response, () => null).finally(() => waiting.delete(respond));
-    if (reply !== null || call === undefined) return encodeJson(reply);
+    if (reply !== null) return encodeJson(reply);
     if (started.set(ticket, outcome).size > TICKETS_MAX) started.delete(started.keys().next().value!);
     return encodeJson({ ticket });
   };

@@ -194,17 +194,11 @@ export class Spread implements Maintainer, ContinuousWork {
     return Promise.all(shards.map(async (shard) => ({ ...shard, storedBytes: await this.#storedBytes(shard.number) })));
   }
 
-  /** Undefined for a shard of an earlier release. */
-  async #storedBytes(shard: number): Promise<number | undefined> {
+  async #storedBytes(shard: number): Promise<number> {
     const identity = this.#carrier?.identity;
     if (identity === undefined || shard === identity.number)
       return storedBytesOf(this.#object.ctx.storage, this.#object.instance());
-    try {
-      return decodeJson(await this.#peers.call(identity, shard, 'measure', NO_BYTES));
-    } catch (error) {
-      if ((error as Error).message.endsWith(UNKNOWN_CALL.message)) return undefined;
-      throw error;
-    }
+    return decodeJson(await this.#peers.call(identity, shard, 'measure', NO_BYTES));
   }
 
   async #isShard({ database, number }: Addressee): Promise<boolean> {
