@@ -19,7 +19,7 @@ const IDLE_MS = 11_000;
 const HOUR_MS = 3_600_000;
 
 const range = (length) => Array.from({ length }, (_, n) => n);
-const message = (fields) => JSON.stringify({ protocol: 1, version: 0, user: 'ada', id: '1', ...fields });
+const message = (fields) => JSON.stringify({ protocol: 1, version: 0, user: 'ada', id: '1', writers: [], ...fields });
 const wire = (list) => partition({ S: list });
 
 let modules;

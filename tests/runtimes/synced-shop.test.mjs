@@ -141,6 +141,7 @@ inEachBrowser('a shop with an archive, an alarm and sync', (browser) => {
       user: 'ada',
       id: 'm',
       pull: [{ TableName: 'Settings', Key: { id: { S: 'ada' } } }],
+      writers: [],
     };
     const asJson = { 'content-type': 'application/json' };
     const asScan = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': 'DynamoDB_20120810.Scan' };

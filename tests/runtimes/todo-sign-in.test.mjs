@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { inRoot } from '../../scripts/lib/paths.mjs';
 import { bundle, here, startWorkerd, worker } from './connect/workers.mjs';
 
-const PULL = { protocol: 1, version: 0, user: 'alice', id: 'id', pull: [] };
+const PULL = { protocol: 1, version: 0, user: 'alice', id: 'id', pull: [], writers: [] };
 
 /** The example's own copy of the package may not be installed. */
 const fromCheckout = {

@@ -13,7 +13,8 @@ async function open(intercept) {
   const shop = syncedShop(socket, intercept);
   const { pull, tags, attachment } = await loadFixture(shop, 'object-sync');
   Object.assign(socket, { tags, attachment: { ...attachment, watched: Int32Array.from(attachment.watched.split(',')) } });
-  return { shop, socket, pull };
+  // The fixture's client sent no writers. Its cursor is what matters.
+  return { shop, socket, pull: JSON.stringify({ ...JSON.parse(pull), writers: [] }) };
 }
 
 // It is first, because time does not return to that of the fixture.

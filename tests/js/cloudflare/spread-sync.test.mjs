@@ -21,7 +21,7 @@ test('pulls rarely ask the root for the stream, never every shard, and notice a 
   /** As in a Worker, each request has its own server. */
   async function pull() {
     const subscription = { TableName, Key: { id: { N: '1' } }, cursor };
-    const message = JSON.stringify({ protocol: 1, version: 0, user: 'ada', id: 'id', pull: [subscription] });
+    const message = JSON.stringify({ protocol: 1, version: 0, user: 'ada', id: 'id', pull: [subscription], writers: [] });
     const response = await shop.wait(createSyncServer({ ...options, db: shop.db }).handle(message, { id: 'ada' }));
     const [page] = JSON.parse(response).pull.pages;
     cursor = page?.cursor ?? cursor;

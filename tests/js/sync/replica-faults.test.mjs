@@ -13,8 +13,8 @@ const states = async ({ sync }) =>
     [state, isStale && 'stale', error?.name].filter(Boolean).join(' '),
   );
 
-/** The responses of a server without receipts and failed pages. */
-const asEarlierServer = (text, deliver) => deliver(JSON.stringify({ ...JSON.parse(text), writers: undefined }));
+/** The responses of a server that has no room for receipts. */
+const withoutReceipts = (text, deliver) => deliver(JSON.stringify({ ...JSON.parse(text), writers: [] }));
 /** Those of a server that reports no ties. replica-ties.test.mjs has the others. */
 const withoutTies = (text, deliver) => deliver(JSON.stringify({ ...JSON.parse(text), others: undefined }));
 
@@ -180,48 +180,46 @@ test('without receipts, only the partitions of a write in doubt wait for it', as
   const client = await openClient(t, site, { partitions: BOTH });
   await client.sync.now();
   await Promise.all([client.add('n'), site.put('remote', { list: 'work' }).then(site.drained)]);
-  client.network.intercept = (text, deliver) => (JSON.parse(text).push ? loseResponse : asEarlierServer)(text, deliver);
+  client.network.intercept = (text, deliver) => (JSON.parse(text).push ? loseResponse : withoutReceipts)(text, deliver);
   await assert.rejects(client.sync.now(), /offline/);
   assert.deepEqual([await client.items(), await states(client)], [await site.items(), ['loaded stale', 'loaded']]);
-  client.network.intercept = asEarlierServer;
+  client.network.intercept = withoutReceipts;
   await client.sync.now();
   assert.deepEqual([await client.items(), await states(client)], [await site.items(), ['loaded', 'loaded']]);
 });
 
-for (const [server, intercept] of Object.entries({ 'without ties': withoutTies, 'without receipts': asEarlierServer })) {
-  test(`a failing partition keeps its items and its accepted writes, with a server ${server}`, async (t) => {
-    t.mock.method(console, 'error', () => {});
-    let isBroken = false;
-    const site = await startSite(t, { authorize: ({ Key }) => (isBroken && Key.list === 'work' ? JSON.parse('') : 'write') });
-    const storage = new QuotaStorage();
-    const first = await openClient(t, site, { storage, partitions: BOTH });
-    await first.sync.now();
-    const add = (list) => ({
-      Update: { TableName, Key: task('n', { list }), UpdateExpression: 'ADD n :n', ExpressionAttributeValues: { ':n': 1 } },
-    });
-    await first.doc.transactWrite({ TransactItems: [add('home'), add('work')] });
-    await Promise.all([site.put('seen'), site.put('unseen', { list: 'work' })]).then(site.drained);
-    first.network.intercept = (text, deliver) => {
-      isBroken ||= 'pull' in JSON.parse(text);
-      return intercept(text, deliver);
-    };
-    await assert.rejects(first.sync.now(), { name: 'ServiceUnavailable' });
-    assert.deepEqual(await states(first), ['loaded', 'loaded stale ServiceUnavailable']);
-    const client = await openClient(t, site, { storage: storage.copy(), partitions: [] });
-    client.network.intercept = intercept;
-    assert.deepEqual(await states(client), ['loaded', 'loaded stale']);
-    await client.put('local');
-    await assert.rejects(client.sync.now());
-    const expected = (await site.items()).filter(({ id }) => id !== 'unseen');
-    assert.deepEqual([await client.items(), expected.length, (await client.sync.pending()).length], [expected, 4, 1]);
-    isBroken = false;
-    await client.sync.now();
-    assert.deepEqual(
-      [await client.items(), await client.sync.pending(), await states(client)],
-      [await site.items(), [], ['loaded', 'loaded']],
-    );
+test('a failing partition keeps its items and its accepted writes, with a server without ties', async (t) => {
+  t.mock.method(console, 'error', () => {});
+  let isBroken = false;
+  const site = await startSite(t, { authorize: ({ Key }) => (isBroken && Key.list === 'work' ? JSON.parse('') : 'write') });
+  const storage = new QuotaStorage();
+  const first = await openClient(t, site, { storage, partitions: BOTH });
+  await first.sync.now();
+  const add = (list) => ({
+    Update: { TableName, Key: task('n', { list }), UpdateExpression: 'ADD n :n', ExpressionAttributeValues: { ':n': 1 } },
   });
-}
+  await first.doc.transactWrite({ TransactItems: [add('home'), add('work')] });
+  await Promise.all([site.put('seen'), site.put('unseen', { list: 'work' })]).then(site.drained);
+  first.network.intercept = (text, deliver) => {
+    isBroken ||= 'pull' in JSON.parse(text);
+    return withoutTies(text, deliver);
+  };
+  await assert.rejects(first.sync.now(), { name: 'ServiceUnavailable' });
+  assert.deepEqual(await states(first), ['loaded', 'loaded stale ServiceUnavailable']);
+  const client = await openClient(t, site, { storage: storage.copy(), partitions: [] });
+  client.network.intercept = withoutTies;
+  assert.deepEqual(await states(client), ['loaded', 'loaded stale']);
+  await client.put('local');
+  await assert.rejects(client.sync.now());
+  const expected = (await site.items()).filter(({ id }) => id !== 'unseen');
+  assert.deepEqual([await client.items(), expected.length, (await client.sync.pending()).length], [expected, 4, 1]);
+  isBroken = false;
+  await client.sync.now();
+  assert.deepEqual(
+    [await client.items(), await client.sync.pending(), await states(client)],
+    [await site.items(), [], ['loaded', 'loaded']],
+  );
+});
 
 for (const later of ['no', 'a', "another opening's"]) {
   test(`an accepted write that a restore loses while it is pending is sent again, before ${later} later write`, async (t) => {

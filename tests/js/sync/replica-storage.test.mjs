@@ -144,8 +144,14 @@ test('the stored replica of the first release opens, and continues its round', a
   assert.deepEqual(await client.ids(), ['accepted', 'counter', 'doomed', 'last']);
   // A pull without changes shows the stored images.
   const unchanged = ({ id, pull }) =>
-    JSON.stringify({ id, pull: { pages: pull.map(() => ({ cursor: '' })), state: 'complete' } });
-  client.network.intercept = (text, deliver) => (JSON.parse(text).push ? deliver(text) : unchanged(JSON.parse(text)));
+    JSON.stringify({ id, pull: { pages: pull.map(() => ({ cursor: '' })), state: 'complete', receipts: [] } });
+  client.network.intercept = (text, deliver) => {
+    const message = JSON.parse(text);
+    // This server never had the accepted write, so it must not check for it.
+    return message.push
+      ? deliver(JSON.stringify({ ...message, push: { ...message.push, after: undefined } }))
+      : unchanged(message);
+  };
   await client.sync.now();
   assert.deepEqual([await client.items(), await site.ids()], [[task('counter', { n: 1 })], ['counter', 'last']]);
   assert.deepEqual(await verdicts(client), ['ValidationException', 'ValidationException']);

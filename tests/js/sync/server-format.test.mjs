@@ -9,7 +9,9 @@ const fixture = JSON.parse(readFileSync(new URL('fixtures/server-1.json', import
 const options = { epoch: 'e', logLength: 3 };
 
 async function replay(world, exchanges) {
-  for (const { request, response } of exchanges) assert.deepEqual(await world.send(request), response);
+  // The first release had no receipts.
+  const expected = (response) => (response.pull ? { ...response, pull: { ...response.pull, receipts: [] } } : response);
+  for (const { request, response } of exchanges) assert.deepEqual(await world.send(request), expected(response));
 }
 
 test('the server writes the items that an instance of the first release reads', async (t) => {

@@ -249,3 +249,8 @@ test('mutated messages cause no internal error, and stay within their partitions
   for (const outcome of ['accepted', 'complete', 'SerializationException', 'ValidationException', 'AccessDeniedException'])
     assert.ok(outcomes.has(outcome), outcome);
 });
+
+test('a pull without writers, as an early release sends it, requires an upgrade', async (t) => {
+  const world = await setUp(t);
+  assert.equal((await world.send({ pull: [partition()], writers: undefined })).error.name, 'UpgradeRequiredException');
+});

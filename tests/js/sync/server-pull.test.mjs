@@ -19,7 +19,7 @@ test('ten changes take one round trip and 3.5 KB, and an idle pull takes one rea
   assert.ok(world.bytes < 3000);
   assert.deepEqual(reader.items, await world.items());
   world.calls.length = 0;
-  assert.deepEqual((await world.send({ pull: reader.pull })).pull, { pages: [null], state: 'complete' });
+  assert.deepEqual((await world.send({ pull: reader.pull })).pull, { pages: [null], state: 'complete', receipts: [] });
   assert.deepEqual([world.calls.length, world.count('transactGetItems')], [1, 1]);
 });
 

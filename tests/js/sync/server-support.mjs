@@ -31,7 +31,8 @@ export const add = (id, more) => ({
   },
 });
 export const IF_EXISTS = { ConditionExpression: 'attribute_exists(id)' };
-export const message = (body) => JSON.stringify({ protocol: 1, version: 0, user: 'ann', id: 'm', ...body });
+export const message = (body) =>
+  JSON.stringify({ protocol: 1, version: 0, user: 'ann', id: 'm', ...(body.pull && { writers: [] }), ...body });
 /** Each write is an action or a list of actions. */
 export const pushOf = (writes, writer = 'w', first = 1) => ({
   push: { writer, writes: writes.map((actions, index) => ({ seq: first + index, version: 0, actions: [actions].flat() })) },

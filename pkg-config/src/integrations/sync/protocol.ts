@@ -110,8 +110,8 @@ export interface ReceiptRequest {
 
 export interface PullRequest {
   readonly pull: Pull;
-  /** At most {@link RECEIPTS_MAX}. Earlier clients omit it, and get neither failed pages nor the optional fields of the result. */
-  readonly writers?: readonly ReceiptRequest[];
+  /** At most {@link RECEIPTS_MAX}. */
+  readonly writers: readonly ReceiptRequest[];
   /** A lower limit for the response, after one was refused. */
   readonly bytesMax?: number | undefined;
   /**
@@ -144,11 +144,8 @@ export interface PullResult {
    * allowed only a part. `busy`: a head has changed meanwhile.
    */
   readonly state: 'complete' | 'more' | 'busy';
-  /**
-   * For the first of `writers`, as many as fit; `through` is 0 without a receipt. A `complete` state has exactly the writes that they accept.
-   * Earlier servers omit it.
-   */
-  readonly receipts?: readonly PushResult[];
+  /** For the first of `writers`, as many as fit; `through` is 0 without a receipt. A `complete` state has exactly the writes that they accept. */
+  readonly receipts: readonly PushResult[];
   /** The positions of the partitions that the user may read but not write, if there are any. */
   readonly readOnly?: readonly number[];
   /** The positions of the partitions with a `limit` that have further items to load, if there are any. */

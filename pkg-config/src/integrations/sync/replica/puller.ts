@@ -37,15 +37,14 @@ export class Puller {
   /** By partition id. */
   readonly pulled = new Map<string, Pulled>();
   readonly isReadOnly = new Map<string, boolean>();
-  /** Whether the server is of a release that knows receipts and paused partitions. */
-  isServerCurrent = false;
+  /** Whether the server has responded to a pull. */
+  isReachable = false;
   /** Whether a server of a release that reports ties has responded. */
   hasTies = false;
   /** The partitions that requests only authorize. */
   paused: ReadonlySet<string> = new Set();
   #othersBytes = Number.POSITIVE_INFINITY;
   #partitionsMax = Number.POSITIVE_INFINITY;
-  #isReachable = false;
   /** The partition whose last request was refused. */
   #suspect: string | undefined;
   /** By partition id: how often it has changed between the halves of a pull. */
@@ -69,7 +68,7 @@ export class Puller {
         return await this.#request(ids, writers, isCheck);
       } catch (error) {
         if (ids.length === 0 || !isRefusal(error)) throw error;
-        if (!this.#isReachable) await this.#request([], []).catch(() => Promise.reject(error));
+        if (!this.isReachable) await this.#request([], []).catch(() => Promise.reject(error));
         this.#othersBytes = Math.min(this.#othersBytes, DIVIDED_OTHERS_BYTES);
         if (ids.length > 1) this.#partitionsMax = ids.length - 1;
         else {
@@ -202,9 +201,8 @@ export class Puller {
         return { result, rows, ties, receipts: receiptsOf(writers, result), length };
       },
     );
-    this.#isReachable = true;
+    this.isReachable = true;
     if (ids.includes(this.#suspect!)) this.#suspect = undefined;
-    this.isServerCurrent = receipts !== undefined;
     this.hasTies ||= result.ties !== undefined;
     for (const [at, page] of result.pages.entries())
       if (Object(page).isReset && typeof pulled[at]!.base.cursor !== 'string') this.#tieToBuffers(ids[at]!);
@@ -217,7 +215,7 @@ export class Puller {
         this.failures.add(id, syncError(name, message));
         continue;
       }
-      if (receipts) this.isReadOnly.set(id, result.readOnly?.includes(at) === true);
+      this.isReadOnly.set(id, result.readOnly?.includes(at) === true);
       pages.isUnfinished = result.unfinished?.includes(at);
       if (!page) continue;
       if (page.cursor !== pages.cursor) advanced.push(id);

@@ -29,10 +29,9 @@ function checkResult({ through, rejected }: PushResult): void {
   check(rejected.every(({ seq, name, message }) => seq <= through && VERDICTS.includes(name) && typeof message === 'string'));
 }
 
-/** Undefined for a server of an earlier release. */
-export function receiptsOf(writers: readonly ReceiptRequest[], { receipts }: PullResult): Receipts | undefined {
-  receipts?.forEach(checkResult);
-  return receipts && new Map(receipts.map((receipt, at) => [writers[at]!.writer, receipt]));
+export function receiptsOf(writers: readonly ReceiptRequest[], { receipts }: PullResult): Receipts {
+  receipts.forEach(checkResult);
+  return new Map(receipts.map((receipt, at) => [writers[at]!.writer, receipt]));
 }
 
 /** Looks up the outcomes of writes that a result has passed. */
@@ -49,7 +48,6 @@ export class Pusher {
   lostResponse: unknown;
   #bytesMax = MESSAGE_BYTES_MAX;
   #hasLostWrites = false;
-  #ignoresLosses = false;
   /** The last accepted write that is pending. */
   #accepted: Write | undefined;
   /** The id of the last write that has failed in a message of its own. */
@@ -99,7 +97,6 @@ export class Pusher {
   }
 
   get #after(): Push['after'] {
-    if (this.#ignoresLosses) return undefined;
     return this.#accepted && { writer: this.#accepted.writer, seq: this.#accepted.seq };
   }
 
@@ -143,8 +140,6 @@ export class Pusher {
     const writers = this.writers(true);
     const probe = this.exchange({ pull: [], writers }, ({ pull }) => receiptsOf(writers, pull));
     const receipts = await probe.catch(() => Promise.reject(error));
-    // During a deployment, an instance of an earlier release may respond, which cannot say what was lost.
-    this.#ignoresLosses ||= !receipts && Object(error).name === LOST_WRITE;
     if ((await this.apply(receipts)) || Object(error).name === LOST_WRITE) {
       // A server that keeps losing writes must not keep the round busy.
       if (this.#hasLostWrites) throw error;

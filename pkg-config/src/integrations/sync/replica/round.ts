@@ -249,7 +249,7 @@ export class Round {
   async #authorizePaused(): Promise<void> {
     const { store, failures } = this.context;
     const paused = [...store.outbox.subscriptions.keys()].filter((id) => this.#isPaused(id) && !failures.hasFailedNow(id));
-    if (paused.length === 0 || !this.#puller.isServerCurrent) return;
+    if (paused.length === 0 || !this.#puller.isReachable) return;
     await this.#puller.authorize(paused);
     await this.#installDenied(paused);
   }

@@ -116,11 +116,9 @@ export class PageReader {
   #isEmpty = true;
   #isFull = false;
 
-  /** @param isTolerated whether an error fails only its page, instead of the request */
   constructor(
     private readonly log: Log,
     private freeBytes: number,
-    private readonly isTolerated: (error: unknown) => boolean,
   ) {}
 
   /** If `read` fails for the pages together, it is repeated for each, to find those that are at fault. */
@@ -128,7 +126,6 @@ export class PageReader {
     try {
       await read(pages);
     } catch (error) {
-      if (!this.isTolerated(error)) throw error;
       if (pages.length === 1) pages[0]!.failure = { error };
       else for (const page of pages) await this.isolate([page], read);
     }

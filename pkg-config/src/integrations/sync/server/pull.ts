@@ -1,7 +1,7 @@
 // Responds to a pull: authorizes its partitions, and decides whether their pages and the receipts are one state.
 import { byteLength, MESSAGE_BYTES_MAX, type PullResult, type ReceiptRequest, type SyncError } from '../protocol.js';
 import { compare } from './comparison.js';
-import { busy, isThrottling } from './errors.js';
+import { busy } from './errors.js';
 import type { Follower } from './follower.js';
 import type { Log } from './log.js';
 import { hasProgress, isCurrent, isUnfinished, newPage, type Page, PageReader, pageText } from './pages.js';
@@ -16,12 +16,10 @@ const [ENVELOPE_BYTES, PAGE_BYTES] = [8192, 256];
 const RECEIPTS_BYTES_MAX = MESSAGE_BYTES_MAX / 2;
 
 export interface PullInput {
-  readonly id: string;
   readonly epoch: string;
   readonly bytesMax: number;
   readonly subscriptions: readonly Subscription[];
-  /** Undefined for a client that knows no failed pages. */
-  readonly writers: readonly ReceiptRequest[] | undefined;
+  readonly writers: readonly ReceiptRequest[];
   /** Undefined for a client that knows no ties. */
   readonly others: readonly Subscription[] | undefined;
   readonly isPartial: boolean;
@@ -48,12 +46,6 @@ async function readReceipts({ store }: Log, user: string, writers: readonly Rece
   return receipts;
 }
 
-/** Ids are random, so each partition is sometimes the first to use the message and the read capacity. */
-function rotated(pages: readonly Page[], id: string): Page[] {
-  const start = [...id].reduce((sum, character) => sum + character.charCodeAt(0), 0) % pages.length;
-  return [...pages.slice(start), ...pages.slice(0, start)];
-}
-
 /** @param isComplete whether the pages are one state, unless a head has moved */
 function stateOf(pages: readonly Page[], isComplete: boolean): PullResult['state'] {
   const hasMoved = ({ head, lastHead }: Page) => lastHead?.token !== head.token;
@@ -71,19 +63,18 @@ function stateOf(pages: readonly Page[], isComplete: boolean): PullResult['state
 export async function pull(
   log: Log,
   rules: Rules,
-  { id, epoch, subscriptions, writers, bytesMax, others, isPartial, comparison }: PullInput,
+  { epoch, subscriptions, writers, bytesMax, others, isPartial, comparison }: PullInput,
   visibleError: (error: unknown) => SyncError,
   follower: Follower | undefined,
 ): Promise<string> {
-  const failPage = (error: unknown) => (writers ? visibleError(error) : Promise.reject(error));
-  const accessTo = ({ partition }: Subscription) => partition && rules.access(partition).catch(failPage);
+  const accessTo = ({ partition }: Subscription) => partition && rules.access(partition).catch(visibleError);
   const access = await Promise.all(subscriptions.map(accessTo));
   if (follower) {
     const tables = subscriptions.map(({ partition }, at) =>
       typeof access[at] === 'string' ? partition!.TableName : undefined,
     );
     const prepare = async (table: string | undefined): Promise<void> => {
-      const error = table && (await follower.prepare(table).catch(failPage));
+      const error = table && (await follower.prepare(table).catch(visibleError));
       if (error) for (const at of tables.keys()) if (tables[at] === table) access[at] = error;
     };
     await Promise.all([...new Set(tables)].map(prepare));
@@ -93,22 +84,16 @@ export async function pull(
       ? newPage(subscription.partition!, subscription, epoch)
       : undefined,
   );
-  const allowed = slots.flatMap((page) => page ?? []);
-  // Later clients choose the order themselves.
-  const pages = writers ? allowed : rotated(allowed, id);
+  const pages = slots.flatMap((page) => page ?? []);
   const partitionsOf = (some: readonly Page[]) => some.map(({ partition }) => partition);
-  const reader = new PageReader(
-    log,
-    bytesMax - ENVELOPE_BYTES - subscriptions.length * (PAGE_BYTES + 7 * epoch.length),
-    (error) => writers !== undefined || isThrottling(error),
-  );
+  const reader = new PageReader(log, bytesMax - ENVELOPE_BYTES - subscriptions.length * (PAGE_BYTES + 7 * epoch.length));
 
   const receipts = await log.locks.hold(partitionsOf(pages), 'read', async () => {
     await reader.isolate(pages, async (some) => {
       for (const [index, head] of (await log.ensureHeads(partitionsOf(some))).entries()) some[index]!.head = head;
     });
     // A write commits with its receipt and its heads. So a receipt matches the pages if it is read between two equal heads.
-    const receipts = await readReceipts(log, rules.user.id, writers ?? []);
+    const receipts = await readReceipts(log, rules.user.id, writers);
     await reader.read(pages, byteLength(receipts.join()));
 
     const served = pages.filter((page) => !page.failure || hasProgress(page));
@@ -125,25 +110,22 @@ export async function pull(
   });
 
   const served = pages.filter(({ lastHead }) => lastHead !== undefined);
-  const failure = pages.find((page) => page.failure)?.failure;
-  if (failure && !writers && !served.some(hasProgress)) throw failure.error;
-  const isComplete = served.every(isCurrent) && (writers !== undefined || served.length === pages.length);
-  const state = stateOf(served, isComplete);
+  const state = stateOf(served, served.every(isCurrent));
 
   const errorText = ({ name, message }: SyncError) => JSON.stringify({ error: { name, message } });
   const texts = slots.map((page, index) => {
     if (!page && typeof access[index] === 'string') return 'null';
     if (!page) return access[index] ? errorText(access[index] as SyncError) : '{"cursor":null}';
     if (page.lastHead) return pageText(page, page.lastHead, epoch);
-    return writers ? errorText(visibleError(page.failure!.error)) : 'null';
+    return errorText(visibleError(page.failure!.error));
   });
   const readOnly = access.flatMap((granted, index) => (granted === 'read' ? index : []));
-  const optional = writers ? `,"receipts":[${receipts.join()}]${readOnly.length > 0 ? `,"readOnly":[${readOnly}]` : ''}` : '';
+  const optional = `,"receipts":[${receipts.join()}]${readOnly.length > 0 ? `,"readOnly":[${readOnly}]` : ''}`;
   const untied = comparison ? `,"untied":${JSON.stringify(await compare(log, rules, epoch, comparison))}` : '';
   const positions = slots.flatMap((page, index) => (page && isUnfinished(page) ? index : []));
   const unfinished = positions.length > 0 ? `,"unfinished":[${positions}]` : '';
   const result = `"pages":[${texts.join()}],"state":"${state}"${optional}${untied}${unfinished}`;
-  if (!writers || !others) return `{${result}}`;
+  if (!others) return `{${result}}`;
 
   const digests = new Map<number, Set<string>>();
   for (const [at, page] of slots.entries())

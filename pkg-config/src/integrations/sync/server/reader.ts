@@ -139,8 +139,7 @@ export function readComparison(comparison: unknown, tables: Tables): Comparison 
   return { loads: readOthers(loads, 0, tables)!, behind: readOthers(behind, 0, tables)! };
 }
 
-export function readWriters(list: unknown): ReceiptRequest[] | undefined {
-  if (list === undefined) return undefined;
+export function readWriters(list: unknown): ReceiptRequest[] {
   if (!Array.isArray(list) || !list.every((one) => isId(one?.writer) && isCount(one.from)))
     throw malformed('The writers must be an array, each with a writer and a sequence number');
   if (list.length > RECEIPTS_MAX) throw overLimit(`A message can have at most ${RECEIPTS_MAX} writers`);

@@ -99,6 +99,7 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
     if (user && typeof user.id !== 'string')
       report(new TypeError(`The type of user.id is ${typeof user.id}; it must be a string`));
     if (user?.id !== message.user) throw unauthorized();
+    if ('pull' in message && message.writers === undefined) throw upgrade('The server requires a later release of Snowglobe');
     if (message.version < minVersion) throw upgrade(`The server requires schema version ${minVersion} or later`);
   }
 
@@ -116,7 +117,7 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
         const bytesMax = Math.min(isCount(message.bytesMax) ? message.bytesMax : MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX);
         const [others, isPartial] = [readOthers(message.others, subscriptions.length, tables), message.isPartial === true];
         const comparison = readComparison(message.compare, tables);
-        const input = { id: id!, epoch, subscriptions, writers, bytesMax, others, isPartial, comparison };
+        const input = { epoch, subscriptions, writers, bytesMax, others, isPartial, comparison };
         const result = await pull(log, rules, input, visibleError, follower);
         return [200, `{"id":${JSON.stringify(id)},"pull":${result}}`];
       }
