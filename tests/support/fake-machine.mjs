@@ -232,12 +232,12 @@ class Process {
     return { fd, close, createReadStream, ...this.#calls(effects, descriptor.path) };
   }
 
-  /** The descriptors of /proc/PID/fd, or one of them. Undefined for any other path. */
+  /** The descriptor /proc/PID/fd/FD. Undefined for any other path. */
   #inProc(path) {
     if (!path.startsWith('/proc/')) return undefined;
     const [, , pid, , fd] = path.split('/');
     const descriptors = this.identity.system && this.machine.processes.get(Number(pid))?.descriptors;
-    const found = fd === undefined ? descriptors : descriptors?.get(Number(fd));
+    const found = descriptors?.get(Number(fd));
     if (found === undefined) throw systemError('ENOENT', path);
     return found;
   }
@@ -284,7 +284,6 @@ class Process {
       stat,
       lstat: stat,
       realpath: (path) => path,
-      readlink: (path) => this.#inProc(path).path,
       utimes: (path) => machine.refresh(path, Object.assign(volume.get(path), { mtimeMs: Date.now() })),
       mkdir(path, options) {
         try {
@@ -306,7 +305,7 @@ class Process {
       rmdir: (path) => this.#rmdir(path),
       rename: (from, to) => this.#rename(from, to),
       readdir: (path, options) =>
-        [...(this.#inProc(path) ?? volume.get(path).children)].map(([name, inode]) =>
+        [...volume.get(path).children].map(([name, inode]) =>
           options?.withFileTypes ? { name, ...inode.stat() } : String(name),
         ),
     };

@@ -11,7 +11,6 @@ import { load } from '../support/compiled.mjs';
 import { generator } from '../support/random.mjs';
 
 // Imported after the virtual timers are installed.
-const { takeReleasedLock } = await import('../../released/lock/released-lock.mjs');
 const { Folder } = await load('hosts/directory/folder.js');
 const { FolderLock } = await load('hosts/directory/folder-lock.js');
 const { lockOf } = await load('database/storage/revocable-lock.js');
@@ -21,7 +20,6 @@ const [BUSY, TAKEN] = [{ reason: 'busy' }, { reason: 'taken' }];
 const of = (...bytes) => Uint8Array.from(bytes);
 const open = (process) => Folder.open(ROOT, false, process);
 const take = (process) => FolderLock.take(process, ROOT);
-const takeReleased = (process) => takeReleasedLock(process, ROOT);
 
 /** Runs a scenario with the machines `a` and `b` on one volume. */
 function simulate(scenario, { platform, seed = 0 } = {}) {
@@ -33,7 +31,7 @@ function simulate(scenario, { platform, seed = 0 } = {}) {
   return host.until(scenario({ volume, random, a, b }));
 }
 
-test('contenders of both releases that are killed at any step leave one owner at a time, and no permanent lock', async () => {
+test('contenders that are killed at any step leave one owner at a time, and no permanent lock', async () => {
   const seeds = scaled(150, 500);
   let owners = 0;
   const race = async ({ volume, random, a }) => {
@@ -44,11 +42,9 @@ test('contenders of both releases that are killed at any step leave one owner at
     const contend = async (process) => {
       process.onCall = () => random.next() < 0.02 && process.kill();
       await host.sleep(random.next() * 0.5);
-      const lock = await random
-        .pick([take, take, takeReleased])(process)
-        .catch((error) => {
-          if (process.isAlive) assert.equal(error.reason, 'busy', error.stack);
-        });
+      const lock = await take(process).catch((error) => {
+        if (process.isAlive) assert.equal(error.reason, 'busy', error.stack);
+      });
       if (lock === undefined) return;
       assert.ok(!owner?.isAlive, 'two processes have the lock');
       owner = process;
@@ -69,54 +65,38 @@ const RUNTIMES = { Node: {}, 'a worker thread': { thread: 1 }, Deno: { isDeno: t
 
 for (const platform of ['linux', 'darwin', 'win32']) {
   for (const [runtime, options] of Object.entries(RUNTIMES)) {
-    for (const [release, hold] of Object.entries({ current: take, released: takeReleased })) {
-      test(`${platform}, ${runtime}: the ${release} lock holds while its owner runs, and clears although its id is reused`, () =>
-        simulate(
-          async ({ a, b }) => {
-            for (const end of [(owner) => owner.kill(), () => a.reboot()]) {
-              a.reboot();
-              const owner = a.spawn(options);
-              await hold(owner);
-              for (const machine of [a, b]) await assert.rejects(take(machine.spawn(options)), BUSY);
-              end(owner);
-              assert.equal(a.spawn().identity.pid, owner.identity.pid);
-              await (await open(a.spawn(options))).close();
-            }
-          },
-          { platform },
-        ));
-    }
-
-    test(`${platform}, ${runtime}: the released code respects the current lock until its owner is killed`, () =>
+    test(`${platform}, ${runtime}: the lock holds while its owner runs, and clears although its id is reused`, () =>
       simulate(
-        async ({ a }) => {
-          const [owner, contender, successor] = [a.spawn(options), a.spawn(options), a.spawn()];
-          await take(owner);
-          await assert.rejects(takeReleased(contender), BUSY);
+        async ({ a, b }) => {
+          for (const end of [(owner) => owner.kill(), () => a.reboot()]) {
+            a.reboot();
+            const owner = a.spawn(options);
+            await take(owner);
+            for (const machine of [a, b]) await assert.rejects(take(machine.spawn(options)), BUSY);
+            end(owner);
+            assert.equal(a.spawn().identity.pid, owner.identity.pid);
+            await (await open(a.spawn(options))).close();
+          }
+        },
+        { platform },
+      ));
+
+    test(`${platform}, ${runtime}: the lock of a crashed 0.3.0 clears although its id is reused`, () =>
+      simulate(
+        async ({ volume, a }) => {
+          const owner = a.spawn(options);
+          // It has no descriptor, token or counter.
+          const holder = { ...owner.identity, beats: true, isSystemLocked: options.isDeno };
+          volume.restore([[LOCK, Buffer.from(JSON.stringify(holder))]]);
           owner.kill();
-          await takeReleased(successor);
+          assert.equal(a.spawn().identity.pid, holder.pid);
+          await (await open(a.spawn(options))).close();
+          assert.equal(volume.find(LOCK), undefined);
         },
         { platform },
       ));
   }
 }
-
-test('the released code on another machine respects a running owner despite cached attributes, and fences a suspended one', () =>
-  simulate(async ({ volume, a, b }) => {
-    const storage = await open(a.spawn());
-    const uncached = b.spawn();
-    uncached.onCall = () => b.forget(LOCK);
-    await assert.rejects(takeReleased(uncached), BUSY);
-    // It misses the heartbeat, but starts over whenever the content has changed.
-    const taking = takeReleased(b.spawn());
-    assert.equal(await Promise.race([taking, host.sleep(120_000)]), undefined);
-    a.processes.get(1).suspend();
-    await taking;
-    a.processes.get(1).resume();
-    await assert.rejects(storage.append('key', of(1)), TAKEN);
-    await storage.close();
-    assert.equal(JSON.parse(volume.get(LOCK).bytes).host, 'b');
-  }));
 
 test('the lock file has the content of its fixture, which a later owner can take over', () =>
   simulate(async ({ volume, a, b }) => {
@@ -129,19 +109,15 @@ test('the lock file has the content of its fixture, which a later owner can take
     assert.ok(host.elapsed > 6_000);
   }));
 
-test('on Linux, a blocked owner of either release keeps its lock against its own system', async () => {
-  const openReleased = (process) => takeReleased(process).then(() => process.files.open(`${ROOT}/entries/journal`, 'w'));
-  for (const hold of [take, openReleased]) {
-    await simulate(async ({ a }) => {
-      const owner = a.spawn();
-      await hold(owner);
-      owner.suspend();
-      await assert.rejects(take(a.spawn()), {
-        message: /^the database directory \/data is in use by process 1\. .*followers: true/,
-      });
+test('on Linux, a blocked owner keeps its lock against its own system', () =>
+  simulate(async ({ a }) => {
+    const owner = a.spawn();
+    await take(owner);
+    owner.suspend();
+    await assert.rejects(take(a.spawn()), {
+      message: /^the database directory \/data is in use by process 1\. .*followers: true/,
     });
-  }
-});
+  }));
 
 test('a restored copy of a lock clears although its process is running', () =>
   simulate(async ({ volume, a }) => {

@@ -96,7 +96,7 @@ export async function askSystem(host: FolderHost, path: string, holder: Holder, 
   if (!host.mayBeRunning(holder.pid)) return false;
   // The descriptors of a worker thread may outlive it.
   if (own.system === undefined || holder.thread !== undefined) return undefined;
-  return (await hasOpen(host, path, holder, ino).catch(() => false)) || undefined;
+  return (await hasOpen(host, holder, ino).catch(() => false)) || undefined;
 }
 
 function inodeOf({ syncFiles }: FolderHost, fd: number): number | undefined {
@@ -107,19 +107,11 @@ function inodeOf({ syncFiles }: FolderHost, fd: number): number | undefined {
   }
 }
 
-/** Whether Linux shows that the process uses the directory. That also holds while it is suspended, or its event loop is blocked. */
-async function hasOpen({ files, paths }: FolderHost, path: string, { pid, fd }: Holder, ino: number): Promise<boolean> {
-  const descriptors = `/proc/${pid}/fd`;
-  if (Number.isInteger(fd)) return (await files.stat(`${descriptors}/${fd}`)).ino === ino;
-  // Earlier releases keep only their journal and segments open.
-  const prefix = `${await files.realpath(paths.dirname(path))}/entries/`;
-  for (const name of await files.readdir(descriptors)) {
-    if ((await files.readlink(`${descriptors}/${name}`).catch(ignoreAbsent))?.startsWith(prefix)) return true;
-  }
-  return false;
-}
+/** Whether Linux shows that the process has the lock file open. That also holds while it is suspended, or its event loop is blocked. */
+const hasOpen = async ({ files }: FolderHost, { pid, fd }: Holder, ino: number): Promise<boolean> =>
+  Number.isInteger(fd) && (await files.stat(`/proc/${pid}/fd/${fd}`)).ino === ino;
 
-export async function isLockedBySystem(deno: DenoLike, path: string): Promise<boolean> {
+async function isLockedBySystem(deno: DenoLike, path: string): Promise<boolean> {
   const file = await deno.open(path, { read: true, write: true }).catch(() => undefined);
   try {
     return (await file?.tryLock?.(false)) === false;

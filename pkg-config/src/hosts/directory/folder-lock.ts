@@ -13,7 +13,7 @@ import type { RevocableLock } from '../../database/storage/revocable-lock.js';
 import { mayBeLocked, retryLocked } from './brief-locks.js';
 import { giveToOwner } from './file-owner.js';
 import { deleteFile, openToRead } from './folder-files.js';
-import { type Holder, isLockedBySystem, readLock, whyHeld } from './folder-holder.js';
+import { type Holder, readLock, whyHeld } from './folder-holder.js';
 import { codeOf, type DenoFile, type DenoLike, type FolderHost, ignoreAbsent, isAbsent, isSameFile } from './folder-host.js';
 import { LEASE_MS, Lease } from './folder-lease.js';
 import { LosableLock } from './folder-loss.js';
@@ -119,10 +119,7 @@ export class FolderLock extends LosableLock implements RevocableLock {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
       const lock = await retryLocked(host, { path, mode: 'write' }, () => FolderLock.#create(host, root, path, claim));
       if (lock !== undefined) return lock;
-      const state = await readLock(host, path).catch(async (error) => {
-        // Earlier releases in Deno keep a mandatory lock.
-        throw host.deno !== undefined && (await isLockedBySystem(host.deno, path)) ? busyError(root) : error;
-      });
+      const state = await readLock(host, path);
       if (state === undefined) continue;
       if (state.version !== claim?.stale) {
         if (claim !== undefined && state.holder?.followers === claim.followers) throw busyError(root);
