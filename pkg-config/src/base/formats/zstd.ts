@@ -1,5 +1,6 @@
 // Streaming Zstandard (RFC 8878). The decoder expands all its input at once and allocates any window that a frame declares, so this module
 // checks each frame header and passes it one block at a time. It also ignores checksums, so they are verified here.
+// `node:zlib` is no replacement: in Bun and workerd it silently drops what follows junk, and in Deno it accepts a truncated file.
 import { Decompress } from 'fzstd';
 import { joined } from '../bytes.js';
 import { ChecksumError, FileError } from './file-error.js';
