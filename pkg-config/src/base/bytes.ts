@@ -3,6 +3,8 @@
 /** The engine's size limit for a request body. Hosts read just enough of a larger one for the engine to reject it. */
 export const bodyBytesMax = 16 * 1024 * 1024;
 
+export const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+
 /** Concatenates chunks. A single chunk is returned without a copy. */
 export function joined(chunks: readonly Uint8Array[]): Uint8Array {
   if (chunks.length === 1) return chunks[0]!;

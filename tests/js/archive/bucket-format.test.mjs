@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { openBucket } from '../../../target/js/api/archive-bucket.js';
+import { crc32 } from '../../../target/js/base/checksum.js';
 import { Archive } from '../../../target/js/database/archive/archive.js';
-import { checksumOf } from '../../../target/js/database/archive/checksum.js';
 import { findRestorePoint } from '../../../target/js/database/archive/discovery.js';
 import { listArchives } from '../../../target/js/database/archive/histories.js';
 import { logKey, newIncarnation } from '../../../target/js/database/archive/layout.js';
@@ -116,7 +116,7 @@ async function restore(bucket, query) {
 test('the checksum is that of gzip', () => {
   for (const length of [0, 1, 7, 8, 9, 1000]) {
     const bytes = randomBytes(length);
-    assert.equal(checksumOf(bytes.subarray(3), checksumOf(bytes.subarray(0, 3))), gzipSync(bytes).subarray(-8).readUInt32LE());
+    assert.equal(crc32(bytes.subarray(3), crc32(bytes.subarray(0, 3))), gzipSync(bytes).subarray(-8).readUInt32LE());
   }
 });
 

@@ -3,11 +3,11 @@
 // The hold covers both the state in memory and the stored one. So a failure to store the state loses nothing, and only a root that commits
 // a batch waits for it.
 
+import { crc32 } from '../../base/checksum.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { Queue } from '../../base/queue.js';
 import type { ActionOf, Batches, Retained } from '../engine/stored-format.js';
 import type { Opened } from '../owner/fencing.js';
-import { checksumOf } from './checksum.js';
 import { LOG_BYTES, type Primary } from './primary.js';
 import { initialState, type PendingBase, type ShippingState, writeState } from './shipping-state.js';
 import type { ArchiveId, Progress } from './types.js';
@@ -62,7 +62,7 @@ export class Backlog {
       this.root = checkpoint
         ? { generation: checkpoint.generation, group: checkpoint.group, root: [...checkpoint.root!] }
         : primary.emptyBase;
-      const isCommitted = checkpoint && this.state.committing === checksumOf(checkpoint.root!);
+      const isCommitted = checkpoint && this.state.committing === crc32(checkpoint.root!);
       if (isCommitted && checkpoint.group > (this.state.progress?.group ?? 0)) this.#addChain(this.root);
     }
     this.#update();
@@ -113,7 +113,7 @@ export class Backlog {
 
   /** The journal will lack the root's batch. Without this record, the next owner would take that for a gap after a crash. */
   beforeCommit(root: Uint8Array): Promise<void> {
-    this.state.committing = checksumOf(root);
+    this.state.committing = crc32(root);
     return this.save();
   }
 

@@ -1,11 +1,11 @@
 // The names of tenants, whose IDs cannot be computed outside their namespace. See "Names" in docs/internals/archive.md.
 
+import { crc32 } from '../../base/checksum.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { MasterKey } from '../storage/encryption/wrapped-key.js';
 import { hex } from '../storage/keys.js';
 import { Archive } from './archive.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
-import { checksumOf } from './checksum.js';
 import { ignoreDamage } from './errors.js';
 import { isIncarnation, slotKey, slotPrefix, unescaped } from './layout.js';
 import { Notes } from './notes.js';
@@ -15,7 +15,7 @@ import { encodeValue } from './value.js';
 const bytesOf = (name: string): Uint8Array => new TextEncoder().encode(name);
 
 /** Twelve bits keep a search short, and are too few to recover an encrypted name. */
-const slotOf = (name: string): string => hex(checksumOf(bytesOf(name)) & 0xfff, 3);
+const slotOf = (name: string): string => hex(crc32(bytesOf(name)) & 0xfff, 3);
 
 /** It uploads only what the bucket lacks. */
 export async function recordName({ bucket, id }: Archive, notes: Notes, name: string, dataKey?: Uint8Array): Promise<void> {

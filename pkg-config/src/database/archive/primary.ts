@@ -1,6 +1,7 @@
 // Reads logs and bases back from a database's own storage. A result of undefined means that the data is gone or damaged.
 
-import { joined } from '../../base/bytes.js';
+import { joined, viewOf } from '../../base/bytes.js';
+import { crc32 } from '../../base/checksum.js';
 import { clockStart } from '../../base/clock.js';
 import { type Deferred, deferred } from '../../base/deferred.js';
 import { DatabaseClosedError } from '../../base/errors.js';
@@ -17,7 +18,6 @@ import { checked, isDamage } from '../owner/recovery.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { type JournalValue, journalPrefix, journalValue, partKey, segmentKey } from '../storage/keys.js';
 import { getValue, getWhole } from '../storage/values.js';
-import { checksumOf, viewOf } from './checksum.js';
 import type { NewBase } from './shard-writer.js';
 import type { PendingBase, ShippingState } from './shipping-state.js';
 import type { Change } from './types.js';
@@ -112,7 +112,7 @@ export class Primary {
   /** Changes with the current key, and with the number of previous ones. */
   get keyTag(): number {
     const wrapped = this.database.encryption?.wrappedKey;
-    return wrapped === undefined ? 0 : checksumOf(wrapped, this.#previousKeys);
+    return wrapped === undefined ? 0 : crc32(wrapped, this.#previousKeys);
   }
 
   /** The state before the first batch. */
@@ -142,7 +142,7 @@ export class Primary {
     const end = keys.findIndex((key) => (journalValue(this.name, key)?.first ?? 0) > batch);
     const key = keys[(end < 0 ? keys.length : end) - 1];
     const value = key === undefined ? undefined : await getValue(this.storage, key);
-    return value && { key: key!, checksum: checksumOf(value) };
+    return value && { key: key!, checksum: crc32(value) };
   }
 
   /** A prefix of these stored batches. */

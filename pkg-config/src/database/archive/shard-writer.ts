@@ -1,9 +1,9 @@
 // Uploads the values of one shard. Every method may be repeated after a failure or a crash, also from an earlier `progress`.
 
 import { joined } from '../../base/bytes.js';
+import { crc32 } from '../../base/checksum.js';
 import type { Location } from '../engine/stored-format.js';
 import type { ArchiveBucket } from './bucket.js';
-import { checksumOf } from './checksum.js';
 import { archiveConflict, ignoreDamage } from './errors.js';
 import { type BaseHeader, type LogHeader, lastGroup, nextHeader, OVERLAP_MS, timeAt } from './headers.js';
 import {
@@ -94,7 +94,7 @@ export class ShardWriter {
     if (other !== undefined) {
       const { chain } = other.header;
       // Another chain may have the commits of a copy, unless it adds none.
-      const ownChain = root && baseName({ log, group: root.group }, checksumOf(Uint8Array.from(root.root)));
+      const ownChain = root && baseName({ log, group: root.group }, crc32(Uint8Array.from(root.root)));
       const isOwn =
         chain === header.chain
           ? haveSameStart(await this.#body(other), body)
@@ -135,7 +135,7 @@ export class ShardWriter {
     let [previous, log] = [this.#header, (this.progress?.log ?? -1) + 1];
     if (previous === undefined && this.progress !== undefined) log = Math.max(log, await new Timeline(bucket, id).lastLog());
     for (; ; log += 1) {
-      const chain = baseName({ log, group }, checksumOf(base.root));
+      const chain = baseName({ log, group }, crc32(base.root));
       const since = lostSince > change.time ? 0 : lostSince;
       const lacking = previous === undefined ? 0 : group - lastGroup(previous);
       const next = Math.max(previous === undefined ? 0 : timeAt(previous) + 1, since);

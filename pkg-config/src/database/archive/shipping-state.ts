@@ -1,12 +1,12 @@
 // The value `{database}/archive` in the primary storage. It is a stored format: see docs/internals/storage-format.md. It has no item data, and
 // is never encrypted, so it stays readable when encryption is enabled.
 
+import { crc32 } from '../../base/checksum.js';
 import { ARCHIVE_DAYS } from '../options/options.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { archiveKey, hex } from '../storage/keys.js';
 import { locationIdOf } from '../storage/location-id.js';
 import { getValue } from '../storage/values.js';
-import { checksumOf } from './checksum.js';
 import type { LogHeader } from './headers.js';
 import { newIncarnation } from './layout.js';
 import type { Lineage, Origin } from './lineage.js';
@@ -98,7 +98,7 @@ export interface ShippingState {
 export const DAY_MS = 86_400_000;
 const CHECKSUM_DIGITS = 8;
 
-const checksumOfText = (text: string): string => hex(checksumOf(new TextEncoder().encode(text)), CHECKSUM_DIGITS);
+const checksumOfText = (text: string): string => hex(crc32(new TextEncoder().encode(text)), CHECKSUM_DIGITS);
 
 export const homeOf = async (storage: StorageAdapter): Promise<string | undefined> =>
   locationIdOf(storage)?.then(checksumOfText);
@@ -146,5 +146,5 @@ export async function readState(storage: StorageAdapter, database: string): Prom
 export async function supersededKey(storage: StorageAdapter, database: string): Promise<string | undefined> {
   const { key, checksum } = (await readState(storage, database))?.superseded ?? {};
   const value = key === undefined ? undefined : await getValue(storage, key);
-  return value !== undefined && checksumOf(value) === checksum ? key : undefined;
+  return value !== undefined && crc32(value) === checksum ? key : undefined;
 }

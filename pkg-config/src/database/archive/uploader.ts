@@ -1,11 +1,11 @@
 // Decides what to upload next. A step sends at most one log or a few segments, so a long base does not delay the logs.
 
+import { crc32 } from '../../base/checksum.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { Location } from '../engine/stored-format.js';
 import { Archive } from './archive.js';
 import type { Backlog } from './backlog.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
-import { checksumOf } from './checksum.js';
 import { readingAfter, setBackTo } from './clock-readings.js';
 import { floorOf } from './cut.js';
 import { archiveConflict } from './errors.js';
@@ -55,7 +55,7 @@ export class Uploader {
 
   get isKeyPending(): boolean {
     const [{ encryption }, { progress, key }] = [this.primary.database, this.backlog.state];
-    return encryption !== undefined && progress !== undefined && key !== checksumOf(encryption.wrappedKey);
+    return encryption !== undefined && progress !== undefined && key !== crc32(encryption.wrappedKey);
   }
 
   /** Whether the batches up to this one are restorable with the current key. */
@@ -127,8 +127,8 @@ export class Uploader {
     const wrapped = this.primary.database.encryption?.wrappedKey;
     if (wrapped === undefined) return;
     if (!(await hasKey(this.bucket, writer.id, wrapped))) await writer.putKey(wrapped);
-    if (this.backlog.state.key === checksumOf(wrapped)) return;
-    this.backlog.state.key = checksumOf(wrapped);
+    if (this.backlog.state.key === crc32(wrapped)) return;
+    this.backlog.state.key = crc32(wrapped);
     await this.backlog.save();
   }
 

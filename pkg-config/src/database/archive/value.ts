@@ -1,11 +1,11 @@
 // The envelope of every archive value: a JSON header that is readable without a key, and a body in chunks that can be read by range.
 // docs/internals/storage-format.md has the format.
 
-import { joined } from '../../base/bytes.js';
+import { joined, viewOf } from '../../base/bytes.js';
+import { crc32 } from '../../base/checksum.js';
 import { derivedCipher, randomBytes, TAG_BYTES } from '../../base/cipher.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { ArchiveBucket } from './bucket.js';
-import { checksumOf, viewOf } from './checksum.js';
 import { archiveDamage } from './errors.js';
 
 export const CHUNK_BYTES = 64 * 1024;
@@ -29,7 +29,7 @@ export type DataKeySource = () => Promise<Uint8Array>;
 const contextOf = (key: string): Uint8Array => utf8.encode(key.slice(key.indexOf('/')));
 
 const headChecksum = (key: string, head: Uint8Array): number =>
-  checksumOf(head.subarray(AT.header), checksumOf(head.subarray(0, AT.checksum), checksumOf(contextOf(key))));
+  crc32(head.subarray(AT.header), crc32(head.subarray(0, AT.checksum), crc32(contextOf(key))));
 
 /** Zero if a value without a body was written under this key. Otherwise the XOR of the stored and the expected checksum. */
 export const checksumDifference = (key: string, value: Uint8Array): number =>
@@ -65,7 +65,7 @@ export async function encodeValue(key: string, header: object, body = NO_BYTES, 
     const plain = body.subarray(index * CHUNK_BYTES, (index + 1) * CHUNK_BYTES);
     const chunk = cipher ? await cipher.seal(plain, ...sealing(key, head, index)) : plain;
     value.set(chunk, at);
-    view.setUint32(at + chunk.length, checksumOf(chunk, checksum + index), true);
+    view.setUint32(at + chunk.length, crc32(chunk, checksum + index), true);
     at += chunk.length + CHECKSUM_BYTES;
   }
   return value;
@@ -123,7 +123,7 @@ export class ArchiveValue<Header> {
     for (let index = first; index < end; index += 1) {
       const checksumAt = offsetOf(index + 1) - from - CHECKSUM_BYTES;
       const chunk = stored.subarray(offsetOf(index) - from, checksumAt);
-      const isIntact = checksumOf(chunk, checksum + index) === viewOf(stored).getUint32(checksumAt, true);
+      const isIntact = crc32(chunk, checksum + index) === viewOf(stored).getUint32(checksumAt, true);
       const plain = isIntact && (cipher ? await cipher.open(chunk, ...sealing(key, head, index)) : chunk);
       if (!plain) throw archiveDamage(key, 'damaged');
       chunks.push(plain);

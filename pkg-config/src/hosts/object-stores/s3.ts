@@ -1,8 +1,8 @@
+import { md5 } from '@noble/hashes/legacy.js';
 import { base64 } from '../../base/bytes.js';
 import { expect, isRecord, rejectUnknown } from '../../base/checks.js';
 import { crc32 } from '../../base/checksum.js';
 import { elapsedMs } from '../../base/host-timers.js';
-import { md5 } from '../../base/md5.js';
 import { fromStore, StorageError } from '../../base/storage-error.js';
 import { isWorkerd } from '../../base/workerd.js';
 import { abortRead } from '../../database/storage/abort-read.js';
