@@ -3,8 +3,9 @@
 import { createReadStream, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
-import { extname, join, normalize } from 'node:path';
+import { join, normalize } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { lookup } from 'mrmime';
 import { chromiumPath, QUIET } from '../scripts/lib/chromium.mjs';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
@@ -13,7 +14,6 @@ const PACKAGES = {
   '@sqlite.org/sqlite-wasm': '/bench/node_modules/@sqlite.org/sqlite-wasm/dist/index.mjs',
   '@electric-sql/pglite': '/bench/node_modules/@electric-sql/pglite/dist/index.js',
 };
-const TYPES = { '.mjs': 'text/javascript', '.js': 'text/javascript', '.wasm': 'application/wasm', '.html': 'text/html' };
 
 function serve() {
   const server = createServer((request, response) => {
@@ -34,7 +34,7 @@ function serve() {
       response.end();
       return;
     }
-    response.setHeader('content-type', TYPES[extname(file)] ?? 'application/octet-stream');
+    response.setHeader('content-type', lookup(file) ?? 'application/octet-stream');
     createReadStream(file).pipe(response);
   });
   return new Promise((resolve) => server.listen(0, '127.0.0.1', () => resolve(server)));

@@ -1,6 +1,6 @@
 // Bundles the compiled modules into the published scripts. See "The package" in docs/internals/build.md.
 
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageOf, recorder } from '../lib/bundled.mjs';
 import { compiled } from '../lib/paths.mjs';
@@ -85,8 +85,9 @@ function licence({ moduleIds }) {
   return [...new Set(packages)]
     .map((folder) => {
       const { name, version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+      const file = readdirSync(folder).find((entry) => /^license$/i.test(entry));
       // A Worker's bundle keeps this comment, and should stay ASCII.
-      const text = readFileSync(join(folder, 'LICENSE'), 'utf8').replace(/[“”]/g, '"');
+      const text = readFileSync(join(folder, file), 'utf8').replace(/[“”]/g, '"');
       return `/*! ${name} ${version}\n${text.trim()} */\n`;
     })
     .join('');

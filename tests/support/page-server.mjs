@@ -3,16 +3,8 @@
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import { extname, join, normalize } from 'node:path';
-
-const TYPES = {
-  '.js': 'text/javascript',
-  '.mjs': 'text/javascript',
-  '.css': 'text/css',
-  '.svg': 'image/svg+xml',
-  '.wasm': 'application/wasm',
-  '.html': 'text/html',
-};
+import { join, normalize } from 'node:path';
+import { lookup } from 'mrmime';
 
 const usedPorts = new Set();
 
@@ -34,7 +26,7 @@ export async function servePages(project, pages) {
       const page = pages[path];
       if (typeof page === 'function') return await page(request, response);
       const { body, headers } = typeof page === 'string' ? { body: page } : (page ?? {});
-      const type = page ? 'text/html' : (TYPES[extname(path)] ?? 'application/octet-stream');
+      const type = page ? 'text/html' : (lookup(path) ?? 'application/octet-stream');
       const bytes = body ?? (await readFile(join(project, normalize(path))));
       // Frames without an origin are strangers to their own server.
       response.writeHead(200, { 'content-type': type, 'access-control-allow-origin': '*', ...headers });

@@ -1,25 +1,15 @@
 // Serves the console's static files from a folder.
 import { existsSync } from 'node:fs';
 import { readFile, realpath, stat } from 'node:fs/promises';
-import { dirname, extname, join, sep } from 'node:path';
+import { dirname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { lookup } from 'mrmime';
 import type { BodyReply, ServerRequest } from '../../server/messages.js';
 
-const mediaTypes: Record<string, string> = {
-  '.css': 'text/css; charset=utf-8',
-  '.html': 'text/html; charset=utf-8',
-  '.ico': 'image/x-icon',
-  '.js': 'text/javascript; charset=utf-8',
-  '.json': 'application/json; charset=utf-8',
-  '.map': 'application/json; charset=utf-8',
-  '.mjs': 'text/javascript; charset=utf-8',
-  '.png': 'image/png',
-  '.svg': 'image/svg+xml',
-  '.txt': 'text/plain; charset=utf-8',
-  '.wasm': 'application/wasm',
-  '.webmanifest': 'application/manifest+json',
-  '.woff2': 'font/woff2',
-};
+function mediaTypeOf(file: string): string {
+  const type = lookup(file) ?? 'application/octet-stream';
+  return /^text\/|\/json$/.test(type) ? `${type}; charset=utf-8` : type;
+}
 
 /** Resolves a path to a file. `/` is the page only for clients that accept HTML; for all others it is the health check. */
 async function consoleFile(folder: string, url: string, accept: string): Promise<string | undefined> {
@@ -61,9 +51,12 @@ export async function consoleFiles(given: string): Promise<ConsoleFiles> {
   return async ({ path, headers }) => {
     const file = await consoleFile(folder, path, headers['accept'] ?? '');
     if (file === undefined) return undefined;
-    const type = mediaTypes[extname(file).toLowerCase()] ?? 'application/octet-stream';
     const caching = isBundled && dirname(file) === join(folder, 'assets') ? 'max-age=31536000, immutable' : 'no-cache';
-    const responseHeaders = { 'content-type': type, 'cache-control': caching, 'x-content-type-options': 'nosniff' };
+    const responseHeaders = {
+      'content-type': mediaTypeOf(file),
+      'cache-control': caching,
+      'x-content-type-options': 'nosniff',
+    };
     return { status: 200, headers: responseHeaders, body: await readFile(file) };
   };
 }
