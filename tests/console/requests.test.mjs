@@ -35,6 +35,9 @@ test("it shows the application's requests, but not the console's, records in eve
   await recording(page);
   const items = await open('/table/Movie/items');
   await said(items, /scanned/);
+  // It reads the policy from Application Auto Scaling.
+  await items.getByRole('link', { name: 'Capacity' }).click();
+  await items.getByRole('heading', { name: 'Simulation of the last' }).waitFor();
   await items.getByRole('link', { name: 'Requests' }).click();
   await recording(items);
   await pause(items);

@@ -34,6 +34,14 @@ function reader(db) {
   return () => (page = db.metrics.requests(page.cursor));
 }
 
+test('calls of auto scaling are omitted, and do not count as dropped', async (t) => {
+  const { db, next } = await logged(t);
+  await db.autoscale({ TableName });
+  await db.describeTable({ TableName });
+  const { requests, dropped } = next();
+  assert.deepEqual([requests.map(({ operation }) => operation), dropped], [['DescribeTable'], 0]);
+});
+
 const filter = { FilterExpression: 'sk > :sk', ExpressionAttributeValues: { ':sk': { N: '2' } } };
 const byTag = { IndexName: 'ByTag', KeyConditionExpression: 'tag = :t', ExpressionAttributeValues: { ':t': Item('').tag } };
 const select = (where) => ({ Statement: `SELECT * FROM Orders ${where}` });

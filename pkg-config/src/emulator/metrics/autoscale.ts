@@ -7,6 +7,7 @@ import type {
   UpdateTableReplicaAutoScalingInput,
   UpdateTableReplicaAutoScalingOutput,
 } from '../../base/types/api.js';
+import { unlogged } from './request-log.js';
 
 /** The bounds and the target utilization of auto scaling. */
 export interface CapacityTarget {
@@ -81,7 +82,7 @@ export function scalingRequest(
 ): UpdateTableReplicaAutoScalingInput {
   // With `IsRegional`, the engine ignores the region name.
   const replica = { RegionName: 'here' };
-  const regional = { TableName, IsRegional: true };
+  const regional = unlogged({ TableName, IsRegional: true });
   if (IndexName === undefined) {
     return {
       ...regional,

@@ -95,6 +95,18 @@ interface OpenLog {
 
 const logs = new WeakMap<Session, OpenLog>();
 
+/** No valid request has this placeholder. */
+const UNLOGGED = '#(unlogged)';
+
+/**
+ * Marks a table operation that the package sends for itself, so that the log omits it. The operation ignores the field, and the engine copies
+ * it to the entry, wherever the owner runs.
+ */
+export const unlogged = <Input extends object>(input: Input): Input => ({
+  ...input,
+  ExpressionAttributeNames: { [UNLOGGED]: '' },
+});
+
 const newId = (): string => Math.random().toString(36).slice(2);
 
 export function readRequests(session: Session, cursor: string | undefined): RequestLogPage {
@@ -112,7 +124,7 @@ export function readRequests(session: Session, cursor: string | undefined): Requ
   renew(session, log, reader);
   return {
     cursor: `${log.id}.${reader}.${sequence}`,
-    requests: entries.map(requestOf),
+    requests: entries.filter(({ placeholders }) => placeholders[0]?.[0] !== UNLOGGED).map(requestOf),
     dropped: known === undefined ? 0 : Math.max(0, sequence - after - entries.length),
     ...(position !== undefined && known === undefined && { isRestarted: true }),
   };

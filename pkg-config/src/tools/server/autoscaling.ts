@@ -5,6 +5,7 @@ import { isRecord } from '../../base/checks.js';
 import type { AutoScalingSettingsDescription, AutoScalingSettingsUpdate, TableDescription } from '../../base/types/api.js';
 import { signedRegion } from '../../database/client/http.js';
 import { type ByAccess, type ScaledTable, scalingOf, scalingRequest } from '../../emulator/metrics/autoscale.js';
+import { unlogged } from '../../emulator/metrics/request-log.js';
 import { type Authorizer, type Denial, tableDenial } from './access.js';
 import { type BodyReply, json, type ServerRequest } from './messages.js';
 
@@ -143,7 +144,7 @@ async function all({ db, authorize }: Asked, input: Input): Promise<Target[]> {
   const found: Target[] = [];
   let next: string | undefined;
   do {
-    const page = await db.listTables(next === undefined ? {} : { ExclusiveStartTableName: next });
+    const page = await db.listTables(unlogged(next === undefined ? {} : { ExclusiveStartTableName: next }));
     for (const TableName of page.TableNames ?? []) {
       if ((await tableDenial(authorize, 'DescribeTable', TableName)) !== undefined) continue;
       const answer = await db.updateTableReplicaAutoScaling(scalingRequest({ TableName }, {}));
@@ -163,7 +164,7 @@ async function all({ db, authorize }: Asked, input: Input): Promise<Target[]> {
 }
 
 async function tableOf(db: ScaledDatabase, TableName: string): Promise<TableDescription> {
-  return (await db.describeTable({ TableName })).Table!;
+  return (await db.describeTable(unlogged({ TableName }))).Table!;
 }
 
 /** As in DynamoDB's own responses, ARNs name the region that the request was signed for. */
