@@ -4,8 +4,11 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { CreateTableCommand } from '@aws-sdk/client-dynamodb';
 import { violationsIn } from './support/axe.mjs';
-import { open, press, serve, shot } from './support/console.mjs';
+import { documentsOf, open, press, serve, shot } from './support/console.mjs';
+import { simpleTable } from './support/items.mjs';
+import { source } from './support/source.mjs';
 import { troubledStatus } from './support/status.mjs';
 
 const STATUS = '**/_snowglobe/status';
@@ -28,6 +31,44 @@ test("it shows a server's status, and no stale verdict after a failed check", as
   await page.getByRole('alert').filter({ hasText: '<b>down</b>' }).waitFor();
   assert.equal(await page.getByText('Healthy').count(), 0);
   await page.close();
+});
+
+test('it shows an outage of the simulated cluster, and of the server, without a refresh', async (t) => {
+  const from = await serve(t, '--memory');
+  await documentsOf(from).send(new CreateTableCommand(simpleTable('Cart')));
+  const control = async (method, ...given) => {
+    const response = await fetch(`${from.endpoint}/_snowglobe/cluster/${method}`, {
+      method: 'POST',
+      body: JSON.stringify(given),
+    });
+    assert.equal(response.status, 200, await response.text());
+  };
+  const page = await open('/health', { from, expected: /ERR_|Failed to/ });
+  t.after(() => page.close());
+  const verdict = (hasText) => card(page, 'Verdict').filter({ hasText }).waitFor();
+  await verdict(/^HealthyNo problems found/);
+  await page.getByText('The database is in memory').waitFor();
+  await control('loseZone', 'c');
+  await verdict(/^Needs attention1 problem.*1 of 3 replicas down/);
+  await control('loseZone', 'b');
+  await verdict(/^Critical1 problem.*Cart has no (leader|quorum)/);
+  await shot(page, 'health-outage');
+  assert.equal(await page.getByText('Healthy').count(), 0);
+  await control('restart');
+  await verdict(/^HealthyNo problems found/);
+  await from.stop();
+  await page.getByRole('alert').filter({ hasText: 'The status could not be read' }).waitFor();
+  assert.equal(await page.getByText('Healthy').count(), 0);
+});
+
+test('a partition has a quorum if two replicas are up and reach each other', async () => {
+  const { hasQuorum } = await source('data/partitions.ts');
+  const has = (roles, ...cuts) =>
+    hasQuorum({ replicas: roles.map((role, id) => ({ id, role })) }, { cuts: cuts.map(([from, to]) => ({ from, to })) });
+  assert.equal(has(['leader', 'log', 'down']), true);
+  assert.equal(has(['leader', 'down', 'down']), false);
+  assert.equal(has(['leader', 'follower', 'follower'], [0, 1], [2, 0]), true);
+  assert.equal(has(['leader', 'follower', 'down'], [1, 0]), false);
 });
 
 test('among 300 shards, it shows the worst figures, and draws ranges, sizes and gaps to scale', async (t) => {

@@ -29,6 +29,14 @@ export const column = (page, name) =>
     return found.map((row) => row.querySelectorAll('[role]')[at].innerText);
   }, name);
 
+/** The request for an on-demand table with the partition key `id`. */
+export const simpleTable = (TableName) => ({
+  TableName,
+  BillingMode: 'PAY_PER_REQUEST',
+  AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+  KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+});
+
 /** A page that shows a table of these items, which is deleted at the end of the test. */
 export async function withTable(t, TableName, items, { key = 'id', type = 'S', query = '', ...more } = {}) {
   const AttributeDefinitions = [{ AttributeName: key, AttributeType: type }, ...(more.attributes ?? [])];

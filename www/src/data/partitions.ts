@@ -1,5 +1,5 @@
 // How partitions and replicas are called, and in which order they stand.
-import type { PartitionDescription } from '../backend/cluster.js';
+import type { ClusterNetwork, PartitionDescription } from '../backend/cluster.js';
 
 export interface Lane {
   readonly partition: PartitionDescription;
@@ -45,6 +45,13 @@ function groupOf({ table, index = '' }: PartitionDescription): string {
 
 function compare(one: string, other: string): number {
   return one < other ? -1 : one > other ? 1 : 0;
+}
+
+/** Whether two replicas are up and reach each other. Without them, a partition commits no write, even if it still has a leader. */
+export function hasQuorum({ replicas }: PartitionDescription, { cuts }: ClusterNetwork): boolean {
+  const up = replicas.filter(({ role }) => role !== 'down').map(({ id }) => id);
+  const isCut = (one: number, other: number) => cuts.some(({ from, to }) => from === one && to === other);
+  return up.some((one) => up.some((other) => one !== other && !isCut(one, other) && !isCut(other, one)));
 }
 
 /** The zones of a region, by name. */

@@ -24,7 +24,8 @@ function worst(shards: readonly ShardStatus[], measure: (shard: ShardStatus) => 
 export function Resources({ shards, problems }: Pick<DatabaseStatus, 'shards' | 'problems'>) {
   const unknown = shards.filter(({ storedBytes }) => storedBytes === undefined).length;
   const stored = shards.reduce((sum, { storedBytes = 0 }) => sum + storedBytes, 0);
-  const isInMemory = shards.every(({ storedBytes, space }) => storedBytes === 0 && space === undefined);
+  // Only a storage has scheduled jobs.
+  const isInMemory = shards.every(({ storedBytes, scheduledJobs }) => storedBytes === 0 && scheduledJobs === undefined);
   return (
     <>
       <section class="card">

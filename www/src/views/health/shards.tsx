@@ -4,6 +4,7 @@ import type { DatabaseStatus, ShardStatus, StatusProblem } from 'snowglobe';
 import { visible } from '../../data/plain-json.js';
 import { amount, durationOf, sizeOf } from '../../data/words.js';
 import { Segments } from '../../parts/segments.js';
+import { clusterFault, worse } from './cluster-fault.js';
 import { freeBytes } from './figures.js';
 import { TONES } from './verdict.js';
 import '../../style/listing.css';
@@ -32,7 +33,7 @@ interface Row extends ShardStatus {
 function rowOf(shard: ShardStatus, all: readonly StatusProblem[]): Row {
   const problems = all.filter((problem) => problem.shard === shard.name);
   const usual = shard.split !== undefined ? 'splitting' : shard.storedBytes === undefined ? 'unknown' : 'ok';
-  const state = shard.isReachable ? (problems[0]?.severity ?? usual) : 'unreachable';
+  const state = shard.isReachable ? (worse(problems[0]?.severity, clusterFault()?.severity) ?? usual) : 'unreachable';
   const [from, to] = [BigInt(`0x${shard.from}`), BigInt(`0x${shard.to}`)];
   const percent = (hashes: bigint) => (100 * Number(hashes)) / 16 ** shard.to.length;
   return { ...shard, state, problems, start: percent(from), width: percent(to - from + 1n) };

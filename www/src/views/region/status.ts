@@ -1,4 +1,5 @@
-import { lanesOf, zonesOf } from '../../data/partitions.js';
+import type { PartitionDescription } from '../../backend/cluster.js';
+import { hasQuorum, lanesOf, zonesOf } from '../../data/partitions.js';
 import { amount } from '../../data/words.js';
 import type { Frame } from '../../state/history.js';
 
@@ -10,9 +11,14 @@ export interface Status {
 /** The most serious condition of the region. */
 export function statusOf({ partitions, network }: Frame): Status {
   if (partitions.length === 0) return { tone: 'plain', text: 'No tables' };
-  const leaderless = lanesOf(partitions).filter(({ partition }) => partition.leader === null);
-  if (leaderless.length === 1) return { tone: 'bad', text: `${leaderless[0]?.title} has no leader` };
-  if (leaderless.length > 1) return { tone: 'bad', text: `${amount(leaderless.length, 'partition')} have no leader` };
+  for (const [what, isLacking] of [
+    ['leader', (partition) => partition.leader === null],
+    ['quorum', (partition) => !hasQuorum(partition, network)],
+  ] satisfies [string, (partition: PartitionDescription) => boolean][]) {
+    const lanes = lanesOf(partitions).filter(({ partition }) => isLacking(partition));
+    if (lanes.length === 1) return { tone: 'bad', text: `${lanes[0]?.title} has no ${what}` };
+    if (lanes.length > 1) return { tone: 'bad', text: `${amount(lanes.length, 'partition')} have no ${what}` };
+  }
   const replicas = partitions.flatMap((partition) => partition.replicas);
   const share = (role: string) => replicas.filter((replica) => replica.role === role).length;
   const all = amount(replicas.length, 'replica');
