@@ -113,6 +113,32 @@ test('a bulk put tells what it replaces, and creates a backup only if that is ch
   await page.close();
 });
 
+test('a job says what it has skipped after a malformed line', async (t) => {
+  const line = (name) => JSON.stringify({ Item: { name: { S: name } } });
+  const { from, documents } = await fruits(t, {
+    'cut.json': `${line('a')}\n{"Item": nonsense}\n${line('b')}\n${line('c')}\n`,
+    'whole.json': `${line('d')}\n${line('')}\n${line('e')}\n`,
+  });
+  const page = await open('/buckets?do=put&table=Fruit&folder=in/cut', { from });
+  t.after(() => page.close());
+  await press(page, 'Bulk put into Fruit');
+  await job(page, 'from archive/in/cut').getByText('Everything after item 2 of in/cut.json was skipped.').waitFor();
+  assert.equal((await documents.scan({ TableName: 'Fruit' })).Count, 4);
+  await page.getByRole('combobox', { name: 'Prefix' }).fill('in/whole');
+  await sample(page).getByText('in/whole.json').waitFor();
+  await press(page, 'Bulk put into Fruit');
+  await job(page, 'from archive/in/whole').getByText('Some items failed. The bucket lists').waitFor();
+  assert.equal((await documents.scan({ TableName: 'Fruit' })).Count, 6);
+
+  await page.goto(`${from.endpoint}/#/buckets?do=import&folder=in/`);
+  await sample(page).getByText('in/cut.json').waitFor();
+  await page.getByRole('combobox', { name: 'Partition key', exact: true }).fill('name');
+  await page.getByRole('textbox', { name: 'New table name' }).fill('Cut');
+  await page.keyboard.press('Enter');
+  await job(page, 'new table Cut').getByText('the rest of the object in/cut.json was skipped.').waitFor();
+  await shot(page, 'buckets-skipped');
+});
+
 test('a region without buckets says how to get one', async () => {
   for (const [kind, text] of [
     ['endpoint', 'Start the server with a bucket directory:'],

@@ -14,14 +14,15 @@ const encoder = new TextEncoder();
 /** Ion's symbols and a CSV header can make the lines much longer than their chunk. */
 const BATCH_CHARACTERS = 2 ** 20;
 
-/** Returns the decompressed size of the objects, and a description of the first invalid item. */
+/** Returns the decompressed size of the objects, a description of the first invalid item, and the keys of the objects that an error cut short. */
 export async function importObjects(
   use: UseEngine,
   id: string,
   lines: ImportLines,
   job: Import,
   bucket: Bucket,
-): Promise<{ bytes: number; firstError: string | undefined }> {
+): Promise<{ bytes: number; firstError: string | undefined; unfinished: string[] }> {
+  const unfinished: string[] = [];
   let firstError: string | undefined;
   let bytes = 0;
   const onProgress = (length: number): void => use((engine) => engine.addProcessedBytes(id, length));
@@ -32,10 +33,15 @@ export async function importObjects(
       bytes += length;
     });
     try {
-      for await (const records of convert(counted, converter, onProgress)) if (!feed(use, lines, records)) break;
+      for await (const records of convert(counted, converter, onProgress)) {
+        if (feed(use, lines, records)) continue;
+        unfinished.push(key);
+        break;
+      }
       use(() => lines.endObject());
     } catch (error) {
       if (!isInvalidObject(error)) throw error;
+      unfinished.push(key);
       use(() => lines.refuseObject(error.message));
     }
     // The item's index, a space, and the message.
@@ -44,7 +50,7 @@ export async function importObjects(
     const headerError = csv?.header && checkHeader(csv.header, job);
     firstError ??= headerError === undefined ? `${key}, item ${itemError.replace(' ', ': ')}` : `${key}: ${headerError}`;
   }
-  return { bytes, firstError };
+  return { bytes, firstError, unfinished };
 }
 
 /** Returns false if the engine skips the rest of the object. @throws the converter's error, after the records before it are imported */

@@ -75,8 +75,12 @@ async function importTable(host: TransferHost, id: string, job: Serialized<Impor
   if (lines === undefined) throw new Error('The import has already started');
   let isConsumed = false;
   try {
-    const { bytes, firstError } = await importObjects(host.use, id, lines, job, bucket);
-    const failure = firstError === undefined ? [] : ['ItemValidationError', `${NOT_IMPORTED} The first: ${firstError}`];
+    const { bytes, firstError, unfinished } = await importObjects(host.use, id, lines, job, bucket);
+    const others = unfinished.length > 1 ? `, and of ${unfinished.length - 1} more` : '';
+    const skipped =
+      unfinished.length === 0 ? '' : ` After an error, the rest of the object ${unfinished[0]} was skipped${others}.`;
+    const failure =
+      firstError === undefined ? [] : ['ItemValidationError', `${NOT_IMPORTED}${skipped} The first: ${firstError}`];
     for (let attempt = 0; !host.use((engine) => engine.coversImport(lines)); attempt += 1) {
       if (attempt === RESERVE_ATTEMPTS) throw new Error('The storage is full. The imported table does not fit');
       await host.whenReserved();

@@ -6,6 +6,7 @@ import { amount } from '../../data/words.js';
 import { backend } from '../../state/connection.js';
 import { sentenceOf } from '../../state/notices.js';
 import { call } from '../../state/requests.js';
+import { REPORTS, skippedBy } from './skipped.js';
 
 export interface Job {
   readonly arn: string;
@@ -87,7 +88,8 @@ async function readJobs(place: Backend | undefined, ended: Map<string, Job>): Pr
           const name = String(summary[arn]);
           const known = ended.get(name);
           if (known !== undefined) return known;
-          const job = jobOf(name, Object.values(await call(describe, { [arn]: name }, place))[0] as Document);
+          const told = Object.values(await call(describe, { [arn]: name }, place))[0] as Document;
+          const job = jobOf(name, told, await problemOf(told, place));
           if (job.state !== 'running') ended.set(name, job);
           return job;
         }),
@@ -97,10 +99,10 @@ async function readJobs(place: Backend | undefined, ended: Map<string, Job>): Pr
   return lists.flat().sort((one, other) => other.begun - one.begun);
 }
 
-function jobOf(arn: string, told: Document): Job {
+function jobOf(arn: string, told: Document, problem: string | undefined): Job {
   const number = (name: string) => Number(told[name] ?? 0);
   const status = String(told['ExportStatus'] ?? told['ImportStatus'] ?? told['BulkOperationStatus']);
-  const common = { arn, state: stateOf(status, told['FailureCode']), begun: number('StartTime'), problem: problemOf(told) };
+  const common = { arn, state: stateOf(status, told['FailureCode']), begun: number('StartTime'), problem };
   if (told['ExportArn'] !== undefined) {
     const manifest = String(told['ExportManifest'] ?? '');
     return {
@@ -137,15 +139,16 @@ function tableIn(arn: unknown): string {
 }
 
 /** Why a job has failed, in words for people. */
-function problemOf({ FailureCode, FailureMessage, BulkOperationStatus }: Document): string | undefined {
+async function problemOf(told: Document, place: Backend | undefined): Promise<string | undefined> {
+  const { FailureCode, FailureMessage, BulkOperationStatus } = told;
   if (BulkOperationStatus === 'COMPLETED_WITH_ERRORS')
-    return 'Some items failed. The bucket lists them under AWSDynamoDB/BulkOperation';
+    return `Some items failed. ${await skippedBy(told, place)}The bucket lists the errors under ${REPORTS}`;
   if (FailureCode === undefined || FailureCode === 'RequestCancelled') return undefined;
   const message = visible(String(FailureMessage ?? FailureCode));
   if (FailureCode === 'S3NoSuchBucket') return 'The bucket no longer exists';
-  const [, first] = /The first: (.*)$/s.exec(message) ?? [];
+  const [, skipped = '', first] = /for more details\.(.*?) The first: (.*)$/s.exec(message) ?? [];
   if (first === undefined) return message;
   // AWS counts items from 0, and people from 1.
   const counted = first.replace(/(?<=, item )\d+/, (place) => String(Number(place) + 1));
-  return `Some items are invalid. The first: ${counted}`;
+  return `Some items are invalid. The first: ${counted}${skipped && `.${skipped}`}`;
 }
