@@ -1,8 +1,12 @@
 // What another capacity would have done, against both kinds of region.
 import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { CreateTableCommand, DescribeTableCommand } from '@aws-sdk/client-dynamodb';
-import { documents, open, press, shot } from './support/console.mjs';
+import { Snowglobe } from 'snowglobe';
+import { documents, open, press, serve, shot } from './support/console.mjs';
 import { holdEffects } from './support/late.mjs';
 
 const table = {
@@ -19,7 +23,7 @@ test('a table without traffic says what to do, and a single request gives no mon
   const TableName = 'Counter';
   await documents.send(new CreateTableCommand({ ...table, TableName }));
   const page = await open(`/table/${TableName}/capacity`);
-  await page.getByRole('heading', { name: `${TableName} had no traffic in the last 3 h` }).waitFor();
+  await page.getByRole('heading', { name: `${TableName} has no recorded traffic in the last 3 h` }).waitFor();
   await page.getByRole('link', { name: 'Connect an application' }).waitFor();
   await documents.put({ TableName, Item: { id: 'a' } });
   await page.getByRole('heading', { name: 'Simulation of the last' }).waitFor();
@@ -79,6 +83,28 @@ test('the default maximum of auto scaling is not below the capacity, also withou
   const page = await open(`/table/${TableName}/capacity?mode=autoscaled`);
   const maximum = (access) => page.getByRole('slider', { name: `Maximum ${access} capacity` }).inputValue();
   assert.deepEqual([await maximum('read'), await maximum('write')], ['25', '10']);
+  await page.close();
+});
+
+test('after a restart, a policy is shown without traffic, and can be ended', async (t) => {
+  const TableName = 'Scaled';
+  const directory = await mkdtemp(join(tmpdir(), 'snowglobe-capacity-'));
+  const db = await Snowglobe.open({ storage: { directory } });
+  const ProvisionedThroughput = { ReadCapacityUnits: 3, WriteCapacityUnits: 8 };
+  await db.createTable({ ...table, TableName, BillingMode: 'PROVISIONED', ProvisionedThroughput });
+  await db.autoscale({ TableName, write: { min: 8, max: 90, target: 50 } });
+  await db.close();
+  const from = await serve(t, '--data', directory);
+  t.after(() => rm(directory, { recursive: true }));
+  const page = await open(`/table/${TableName}/capacity`, { from });
+  const policy = page.getByText('Writes of Scaled: 8 to 90 WCU, now 8, target 50 %');
+  await policy.waitFor();
+  await page.getByText('Capacity is not enforced').waitFor();
+  await shot(page, 'capacity-policy');
+  await press(page, 'Turn off auto scaling');
+  await policy.waitFor({ state: 'detached' });
+  await page.getByRole('button', { name: /^Undo/ }).click();
+  await policy.waitFor();
   await page.close();
 });
 

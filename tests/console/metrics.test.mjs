@@ -1,7 +1,9 @@
 // What the region has measured, against both kinds of region.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { documents, open, shot } from './support/console.mjs';
+import { CreateTableCommand } from '@aws-sdk/client-dynamodb';
+import { documents, documentsOf, open, serve, shot } from './support/console.mjs';
+import { simpleTable } from './support/items.mjs';
 import { source } from './support/source.mjs';
 
 const plot = (page, title) => page.locator('figure').filter({ has: page.getByRole('heading', { name: title, exact: true }) });
@@ -23,8 +25,32 @@ test('plots, heat and hottest keys tell of what was asked', async () => {
     await documents.get({ TableName: 'Movie', Key: { year: 1994, title: 'Speed' } });
     await page.waitForTimeout(200);
   }
+  await page.getByText(/^Capacity is not enforced.*--throttling/).waitFor();
   await shot(page, 'metrics');
   await page.close();
+});
+
+test("a table's throttle events include the writes that its GSI throttles", async (t) => {
+  const from = await serve(t, '--memory', '--throttling');
+  const client = documentsOf(from);
+  const table = simpleTable('Order');
+  const units = (WriteCapacityUnits) => ({ ProvisionedThroughput: { ReadCapacityUnits: 1, WriteCapacityUnits } });
+  const index = { IndexName: 'Copy', KeySchema: table.KeySchema, Projection: { ProjectionType: 'ALL' }, ...units(1) };
+  await client.send(
+    new CreateTableCommand({ ...table, BillingMode: 'PROVISIONED', ...units(1_000), GlobalSecondaryIndexes: [index] }),
+  );
+  const page = await open('/metrics?scope=Order&minutes=15', { from });
+  t.after(() => page.close());
+  const numbers = plot(page, 'Throttle events').locator('.numbers');
+  await numbers.getByText('in indexes').waitFor();
+  assert.equal(await page.getByText('Capacity is not enforced').count(), 0);
+  // The numbers are those of this minute, and another one may begin at any time.
+  for (let n = 0; !/^events ([1-9]\d*)in indexes \1\D/.test(await numbers.textContent()); n += 1) {
+    const put = client.put({ TableName: 'Order', Item: { id: 'a', text: String(n).padEnd(100_000) } });
+    await put.catch(({ name }) => assert.equal(name, 'ProvisionedThroughputExceededException'));
+    await page.waitForTimeout(200);
+  }
+  await shot(page, 'metrics-throttled');
 });
 
 test('one unit is a unit, and the heat says what its colours mean', async () => {

@@ -184,7 +184,7 @@ export class Snowglobe {
     const controls = isCore
       ? coreControls(backend)
       : (shards?.controls ?? {
-          cluster: new Cluster(backend, settings.cluster.thresholds?.heartbeatMs),
+          cluster: new Cluster(backend, settings.cluster.thresholds?.heartbeatMs, settings.cluster.throttling),
           faults: new Faults(backend),
           metrics: new Metrics(backend),
         });

@@ -14,6 +14,8 @@ export const views = signal(0);
 export const news = signal(0);
 /** Whether the page may cause faults and change the network. */
 export const mayControl = signal(false);
+/** Whether the region enforces capacity; undefined until it has told. */
+export const isThrottling = signal<boolean | undefined>(undefined);
 /** Whether everything is saved; undefined for a region in memory. */
 export const storage = signal<ClusterStorage | undefined>(undefined);
 /** Why nothing is heard of the region. */
@@ -46,6 +48,7 @@ effect(() => {
     storage.value = undefined;
     silence.value = undefined;
     mayControl.value = false;
+    isThrottling.value = undefined;
     views.value += 1;
   });
   if (region === undefined) return;
@@ -73,6 +76,7 @@ function take(view: ClusterView, isFirst: boolean): void {
   past.add(isFirst ? { ...view, events: unheard(view) } : view);
   batch(() => {
     if (view.control !== undefined) mayControl.value = view.control;
+    if (view.throttling !== undefined) isThrottling.value = view.throttling;
     if (view.storage !== undefined) storage.value = view.storage;
     silence.value = undefined;
     views.value += 1;

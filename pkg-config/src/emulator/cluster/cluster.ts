@@ -39,9 +39,10 @@ export class Cluster {
   constructor(
     private readonly backend: Backend,
     private readonly heartbeatMs?: number,
+    throttling?: boolean,
   ) {
     this.events = new ClusterEvents(backend);
-    this.views = new ClusterWatch(backend);
+    this.views = new ClusterWatch(backend, throttling);
   }
 
   /** Describes the current partitions and replicas. */

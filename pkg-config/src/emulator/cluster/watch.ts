@@ -14,6 +14,8 @@ export interface ClusterView {
   now: number;
   /** In the first view: whether the receiver may call the methods that inject faults. */
   control?: boolean;
+  /** In the first view: whether capacity is enforced, which is the option `cluster.throttling`. */
+  throttling?: boolean;
   /** All partitions, if any has changed. Always present in the first view. */
   partitions?: PartitionDescription[];
   /** The network's settings and faults, if they have changed. Always present in the first view. */
@@ -125,7 +127,10 @@ export class ClusterWatch {
   /** When changes were last stored, in the host's time and in the database's. */
   private stored = { elapsed: Number.NaN, at: 0 };
 
-  constructor(private readonly backend: Backend) {}
+  constructor(
+    private readonly backend: Backend,
+    private readonly throttling = false,
+  ) {}
 
   /** @throws TypeError for anything but a function, and for invalid options */
   watch(handler: ClusterViewHandler, options: WatchOptions = {}): () => void {
@@ -138,7 +143,7 @@ export class ClusterWatch {
     this.poll();
     const view = this.take(true);
     const events = this.backend.eventLog(0).notes as ClusterEvent[];
-    const first: ClusterView = { ...view, control: true, events, messages: [], traffic: [] };
+    const first: ClusterView = { ...view, control: true, throttling: this.throttling, events, messages: [], traffic: [] };
     const watcher: Watcher = { handler, everyMs, since: elapsedMs(), changes: undefined, cancel: undefined };
     this.watchers.add(watcher);
     deliver(watcher, first);

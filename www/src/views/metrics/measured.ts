@@ -3,14 +3,14 @@ import type { HeatMinute } from '../../backend/metrics.js';
 import { backend } from '../../state/connection.js';
 import { sentenceOf } from '../../state/notices.js';
 import { frame, regionTime } from '../../state/region.js';
-import { MINUTE_MS, PLOTS, readPlot, type Values } from './plots.js';
+import { MINUTE_MS, type PlotKind, plotsOf, readPlot, type Values } from './plots.js';
 import { type Scope, textOf } from './scope.js';
 
 export interface Numbers {
   /** When the first minute began. */
   readonly first: number;
-  /** The values of each line of each plot. */
-  readonly plots: readonly (readonly Values[])[];
+  /** Each plot, with the values of its lines. */
+  readonly plots: readonly { readonly kind: PlotKind; readonly lines: readonly Values[] }[];
   readonly heat: readonly HeatMinute[];
 }
 
@@ -31,9 +31,10 @@ export function useMeasured(scope: Scope, minutes: number) {
     const read = async () => {
       const first = (Math.floor(regionTime() / MINUTE_MS) - minutes + 1) * MINUTE_MS;
       const { table, index } = scope;
+      const kinds = plotsOf(scope, frame.peek()?.partitions ?? []);
       try {
         const [plots, heat] = await Promise.all([
-          Promise.all(PLOTS.map((kind) => readPlot(region, kind, scope, first, minutes))),
+          Promise.all(kinds.map(async (kind) => ({ kind, lines: await readPlot(region, kind, scope, first, minutes) }))),
           table === undefined
             ? []
             : (region.measured('heat', { table, ...(index !== undefined && { index }), minutes }) as Promise<HeatMinute[]>),

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import { Segments } from '../../parts/segments.js';
+import { Unenforced } from '../../parts/unenforced.js';
 import { frame } from '../../state/region.js';
 import { note, route } from '../../state/route.js';
 import { Heat } from './heat.js';
@@ -7,7 +8,7 @@ import { Hottest } from './hottest.js';
 import { useMeasured } from './measured.js';
 import { Minute } from './minute.js';
 import { Plot } from './plot.js';
-import { PLOTS, SPANS, type Span, spanOf } from './plots.js';
+import { SPANS, type Span, spanOf } from './plots.js';
 import { choicesOf, scopeOf, textOf } from './scope.js';
 import './metrics.css';
 
@@ -54,12 +55,12 @@ export function Metrics() {
       {problem !== undefined && <p class="problem">{problem}</p>}
       {numbers !== undefined && (
         <div class="plots">
-          {PLOTS.map((kind, at) => (
+          {numbers.plots.map(({ kind, lines }) => (
             <Plot
               key={kind.title}
               kind={kind}
               of={kind.isOfTable && (scope.index ?? scope.partition) !== undefined ? scope.table : undefined}
-              lines={numbers.plots[at] ?? []}
+              lines={lines}
               first={numbers.first}
               pointed={minute}
               isPointing={pointed !== undefined}
@@ -70,6 +71,7 @@ export function Metrics() {
           {scope.table !== undefined && <Hottest scope={scope} turn={turn} />}
         </div>
       )}
+      <Unenforced />
     </div>
   );
 }

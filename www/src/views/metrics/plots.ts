@@ -1,5 +1,6 @@
 // The six plots: which metrics they show, and how.
 import type { Backend } from '../../backend/backend.js';
+import type { PartitionDescription } from '../../backend/cluster.js';
 import type { MetricPoint } from '../../backend/metrics.js';
 import type { ColourName } from '../../parts/canvas.js';
 import { regionTime } from '../../state/region.js';
@@ -13,6 +14,8 @@ export interface LineKind {
   readonly statistic: string;
   /** True if it is told by the second. CloudWatch counts by the minute. */
   readonly isBySecond?: true;
+  /** The tables and indexes whose values are added. Default: the page's scope. */
+  readonly scopes?: readonly Scope[];
 }
 
 export interface PlotKind {
@@ -24,7 +27,14 @@ export interface PlotKind {
   readonly lines: readonly LineKind[];
 }
 
-export const PLOTS: readonly PlotKind[] = [
+const THROTTLES: LineKind = {
+  name: 'events',
+  colour: 'coral',
+  metrics: ['ReadThrottleEvents', 'WriteThrottleEvents'],
+  statistic: 'Sum',
+};
+
+const PLOTS: readonly PlotKind[] = [
   {
     title: 'Read capacity',
     unit: 'RCU',
@@ -51,7 +61,7 @@ export const PLOTS: readonly PlotKind[] = [
     title: 'Throttle events',
     unit: 'per minute',
     shape: 'bars',
-    lines: [{ name: 'events', colour: 'coral', metrics: ['ReadThrottleEvents', 'WriteThrottleEvents'], statistic: 'Sum' }],
+    lines: [THROTTLES],
   },
   {
     title: 'Stale reads',
@@ -67,6 +77,20 @@ export const PLOTS: readonly PlotKind[] = [
     lines: [{ name: 'requests', colour: 'lilac', metrics: ['ConditionalCheckFailedRequests'], statistic: 'Sum' }],
   },
 ];
+
+/** CloudWatch counts a write that a GSI throttles only for the GSI. The table's write fails all the same, so its plot includes its indexes. */
+export function plotsOf(scope: Scope, partitions: readonly PartitionDescription[]): readonly PlotKind[] {
+  const names = new Set(
+    partitions.flatMap(({ table, index }) => (table === scope.table && index !== undefined ? [index] : [])),
+  );
+  if (names.size === 0 || (scope.index ?? scope.partition) !== undefined) return PLOTS;
+  const indexes = [...names].map((index) => ({ ...scope, index }));
+  const lines: readonly LineKind[] = [
+    { ...THROTTLES, scopes: [scope, ...indexes] },
+    { ...THROTTLES, name: 'in indexes', colour: 'lamp', scopes: indexes },
+  ];
+  return PLOTS.map((kind) => (kind.lines.includes(THROTTLES) ? { ...kind, lines } : kind));
+}
 
 export const MINUTE_MS = 60_000;
 
@@ -86,8 +110,10 @@ export type Values = readonly (number | undefined)[];
 export async function readPlot(region: Backend, { lines, isOfTable }: PlotKind, scope: Scope, first: number, minutes: number) {
   const of = isOfTable === true ? { table: scope.table } : scope;
   return Promise.all(
-    lines.map(async ({ metrics, statistic, isBySecond }) => {
-      const queries = metrics.map((metric) => region.measured('get', { metric, statistic, ...of, from: first }));
+    lines.map(async ({ metrics, statistic, isBySecond, scopes = [of] }) => {
+      const queries = scopes.flatMap((place) =>
+        metrics.map((metric) => region.measured('get', { metric, statistic, ...place, from: first })),
+      );
       const values = new Array<number | undefined>(minutes).fill(undefined);
       for (const { at, value } of ((await Promise.all(queries)) as (readonly MetricPoint[])[]).flat()) {
         const minute = Math.round((at - first) / MINUTE_MS);

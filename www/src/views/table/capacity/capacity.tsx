@@ -2,6 +2,7 @@ import { useComputed } from '@preact/signals';
 import { useState } from 'preact/hooks';
 import type { TableDescription } from '../../../data/table.js';
 import { Segments } from '../../../parts/segments.js';
+import { Unenforced } from '../../../parts/unenforced.js';
 import { frame } from '../../../state/region.js';
 import { Minute } from '../../metrics/minute.js';
 import { SPANS, type Span, spanOf } from '../../metrics/plots.js';
@@ -57,7 +58,7 @@ function WhatIf({ table, places, canScale }: WhatIfProps) {
   );
   const activeMinutes = activeMinutesOf(trials, places);
   const isPriced = activeMinutes >= PRICED_MINUTES_MIN;
-  if (activeMinutes === 0) return <Nothing table={table} spans={spans} span={SPANS[span]} />;
+  if (activeMinutes === 0) return <Nothing table={table} places={places} spans={spans} span={SPANS[span]} />;
   const minutes = load.read ?? [];
   const settings = trials.settingsOf(place);
   // Numbers of the address are tried in all modes, also in the one that is set.
@@ -85,6 +86,7 @@ function WhatIf({ table, places, canScale }: WhatIfProps) {
           </p>
           <Use table={table} places={places} trials={trials} mode={mode} />
         </div>
+        <Unenforced />
       </section>
       <section class="card">
         <header class="row">

@@ -1,6 +1,6 @@
 import { Problem } from '../../../parts/problem.js';
 import { useAction } from '../../../state/action.js';
-import { type Place, set, type Units, undoOfSet } from './now.js';
+import { modeOf, type Place, set, type Units, undoOfSet } from './now.js';
 import { ACCESSES, MODES, type Mode } from './settings.js';
 import type { Trials } from './trials.js';
 
@@ -13,18 +13,28 @@ interface UseProps {
 
 /** Gives the table the capacity that was tried. */
 export function Use({ table, places, trials, mode }: UseProps) {
-  const action = useAction('inline');
   const next = places.map((place) => triedPlace(place, trials, mode));
-  const use = () =>
+  return <Apply table={table} places={places} next={next} label="Apply settings" />;
+}
+
+interface ApplyProps extends Pick<UseProps, 'table' | 'places'> {
+  readonly next: readonly Place[];
+  readonly label: string;
+}
+
+export function Apply({ table, places, next, label }: ApplyProps) {
+  const action = useAction('inline');
+  const apply = () =>
     action.run({ table, label: 'Updating the capacity' }, async (writer) => {
       await set(writer, table, next);
-      return { text: `Updated the capacity of ${table}: ${MODES[mode].toLowerCase()}`, undo: undoOfSet(table, places, next) };
+      const text = `Updated the capacity of ${table}: ${MODES[modeOf(next)].toLowerCase()}`;
+      return { text, undo: undoOfSet(table, places, next) };
     });
   const isSet = JSON.stringify(next) === JSON.stringify(places);
   return (
     <div class="use">
-      <button type="button" class="main" disabled={isSet} {...action.attributes} onClick={() => void use()}>
-        {isSet ? 'Current setting' : 'Apply settings'}
+      <button type="button" class="main" disabled={isSet} {...action.attributes} onClick={() => void apply()}>
+        {isSet ? 'Current setting' : label}
       </button>
       <Problem words={action.problem.value} />
     </div>
