@@ -9,10 +9,29 @@ import {
   waitUntilTableExists,
 } from '@aws-sdk/client-dynamodb';
 import { documents, open, press, shot } from './support/console.mjs';
+import { simpleTable } from './support/items.mjs';
 import { asks } from './support/late.mjs';
 
 const TableName = 'Session';
 const DAY = 24 * 60 * 60;
+
+test('the preview follows writes, and the passing of time', async (t) => {
+  const TableName = 'Token';
+  const now = () => Math.floor(Date.now() / 1_000);
+  await documents.send(new CreateTableCommand(simpleTable(TableName)));
+  await documents.put({ TableName, Item: { id: 'removed', expires: now() + DAY } });
+  const page = await open(`/table/${TableName}/expiry`);
+  t.after(() => page.close());
+  await page.getByLabel('TTL attribute').fill('expires');
+  await page.getByRole('link', { name: 'removed' }).waitFor();
+  await documents.delete({ TableName, Key: { id: 'removed' } });
+  await documents.put({ TableName, Item: { id: 'brief', expires: now() + 3 } });
+  await page
+    .locator('.fates')
+    .filter({ hasText: /^1expired: deleted as soon as TTL is on$/ })
+    .waitFor();
+  assert.equal(await page.getByRole('table', { name: 'Next to expire' }).count(), 0);
+});
 
 test('TTL has a preview, and is turned on only after a confirmation and the chosen backup', async () => {
   const now = Math.floor(Date.now() / 1_000);

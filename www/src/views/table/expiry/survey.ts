@@ -3,10 +3,14 @@ import { useComputed } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { AttributeValue, Item } from '../../../backend/backend.js';
 import { keyOf, type TableDescription, valueIn } from '../../../data/table.js';
+import { polls } from '../../../state/follow.js';
 import { sentenceOf } from '../../../state/notices.js';
 import { frame, regionTime, silence } from '../../../state/region.js';
+import { tableNamed } from '../../../state/tables.js';
 import { isMetered, supports } from '../../../state/target.js';
 import { scanKeys } from '../../../state/unmetered.js';
+import { isHidden } from '../../../state/visibility.js';
+import { versionOf } from '../../items/ask/follow.js';
 
 /** Why an item expires, or does not. */
 export type Fate = 'later' | 'due' | 'none' | 'text' | 'milliseconds' | 'old';
@@ -25,6 +29,11 @@ export interface Survey {
   readonly next: readonly Expiring[];
 }
 
+interface Outcome {
+  readonly survey?: Survey;
+  readonly problem?: string;
+}
+
 const SHOWN = 12;
 export const ITEMS_MAX = 50_000;
 /** As seconds, this is after the year 5000: somebody has counted milliseconds. */
@@ -34,10 +43,15 @@ const TOO_OLD = 5 * 365 * 24 * 60 * 60;
 
 /** The attribute name changes with each keystroke. */
 const DEBOUNCE_MS = 250;
+/** The shortest pause between scans. After a slow one, the pause is a multiple of its duration. */
+const PAUSE_MS = 1_000;
+const PAUSE_FACTOR = 10;
+/** A polled database does not report its writes. A larger table is scanned again only when its size changes. */
+const POLLED_ITEMS_MAX = 5_000;
 
-/** Scans a table for the effect of a TTL attribute, unless that is empty. A metered endpoint is scanned only by `refresh()`. */
+/** Scans a table for the effect of a TTL attribute, unless that is empty, and keeps the result current. A metered endpoint is scanned only by `refresh()`. */
 export function useSurvey(table: TableDescription, attribute: string) {
-  const [result, setResult] = useState<{ readonly attribute: string; readonly survey?: Survey; readonly problem?: string }>();
+  const [result, setResult] = useState<Outcome & { readonly attribute: string }>();
   const [refreshes, setRefreshes] = useState(0);
   const isRequested = useRef(false);
   // Expiration depends on the region's clock, which arrives with its first view.
@@ -47,11 +61,8 @@ export function useSurvey(table: TableDescription, attribute: string) {
     isRequested.current = false;
     const controller = new AbortController();
     const { signal } = controller;
-    const timer = setTimeout(() => {
-      scan(table, attribute, signal, (survey) => setResult({ attribute, survey })).catch((error: unknown) => {
-        if (!signal.aborted) setResult({ attribute, problem: sentenceOf(error) });
-      });
-    }, DEBOUNCE_MS);
+    const report = (outcome: Outcome) => !signal.aborted && setResult({ attribute, ...outcome });
+    const timer = setTimeout(() => void follow(table, attribute, signal, report), DEBOUNCE_MS);
     return () => {
       clearTimeout(timer);
       controller.abort();
@@ -63,6 +74,31 @@ export function useSurvey(table: TableDescription, attribute: string) {
     setRefreshes(refreshes + 1);
   };
   return { survey, problem, refresh };
+}
+
+/** Scans again whenever the table has changed, or its next item has expired. Only the first scan reports its progress. */
+async function follow(table: TableDescription, attribute: string, signal: AbortSignal, report: (outcome: Outcome) => void) {
+  const version = () => `${versionOf(table.TableName)} ${table.ItemCount <= POLLED_ITEMS_MAX && polls.value}`;
+  for (let isFirst = true; !signal.aborted; isFirst = false) {
+    const [scanned, started] = [version(), performance.now()];
+    let outcome: Outcome = {};
+    await scan(tableNamed(table.TableName) ?? table, attribute, signal, (survey) => {
+      outcome = { survey };
+      if (isFirst) report(outcome);
+    }).catch((error: unknown) => {
+      outcome = { problem: sentenceOf(error) };
+    });
+    report(outcome);
+    if (isMetered()) return;
+    const earliest = performance.now() + (performance.now() - started) * PAUSE_FACTOR;
+    const { survey } = outcome;
+    const isStale = () => survey === undefined || version() !== scanned || regionTime() >= (survey.next[0]?.at ?? Infinity);
+    do {
+      await new Promise((done) => setTimeout(done, PAUSE_MS));
+      // The times that remain are drawn again.
+      report(outcome);
+    } while (!signal.aborted && (isHidden.value || performance.now() < earliest || !isStale()));
+  }
 }
 
 /** Reports the totals after each page. */
