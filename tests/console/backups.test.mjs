@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
+  CreateBackupCommand,
   CreateTableCommand,
   DeleteTableCommand,
   DescribeContinuousBackupsCommand,
@@ -12,8 +13,8 @@ import {
   UpdateContinuousBackupsCommand,
   UpdateTimeToLiveCommand,
 } from '@aws-sdk/client-dynamodb';
-import { documents, open, press, shot } from './support/console.mjs';
-import { ask, column, rows, said } from './support/items.mjs';
+import { documents, documentsOf, open, press, serve, shot } from './support/console.mjs';
+import { ask, column, rows, said, simpleTable } from './support/items.mjs';
 import { asks, hold } from './support/late.mjs';
 
 const create = async (TableName, more = {}) => {
@@ -41,6 +42,27 @@ const recover = (TableName, RecoveryPeriodInDays) =>
     }),
   );
 const told = (page, text) => page.getByTestId('notice').filter({ hasText: text }).waitFor();
+
+test('Tables leads to the backups of deleted tables, also if no table is left', async (t) => {
+  const from = await serve(t, '--memory');
+  const client = documentsOf(from);
+  for (const TableName of ['Gone', 'Kept']) {
+    await client.send(new CreateTableCommand(simpleTable(TableName)));
+    await client.send(new CreateBackupCommand({ TableName, BackupName: 'nightly' }));
+  }
+  await client.send(new DeleteTableCommand({ TableName: 'Gone' }));
+  const page = await open('/tables', { from });
+  const deleted = page.getByRole('table', { name: 'Deleted tables' });
+  await deleted.getByText('1 backup').waitFor();
+  assert.deepEqual(await deleted.getByRole('link').allInnerTexts(), ['Gone']);
+  await shot(page, 'tables-deleted');
+  await client.send(new DeleteTableCommand({ TableName: 'Kept' }));
+  await deleted.getByRole('link', { name: 'Kept' }).waitFor();
+  await shot(page, 'tables-all-deleted');
+  await deleted.getByRole('link', { name: 'Kept' }).click();
+  await page.getByRole('button', { name: 'Restore nightly…' }).waitFor();
+  await page.close();
+});
 
 test('a backup is made, restored into a new table, and deleted by the keyboard', async () => {
   await create('Fruit');

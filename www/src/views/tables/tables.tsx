@@ -7,6 +7,7 @@ import { Icon } from '../../parts/icon.js';
 import { address } from '../../state/route.js';
 import { deniedTables, readTables, tables, tablesProblem } from '../../state/tables.js';
 import { isMetered, supports } from '../../state/target.js';
+import { DeletedTables } from './deleted.js';
 import { SEEN_AT_ONCE } from './table-links.js';
 import '../../style/listing.css';
 import './tables.css';
@@ -86,6 +87,7 @@ export function TableList() {
           </p>
         )
       )}
+      <DeletedTables />
       {deniedTables.value.length > 0 && <small>Access to these tables is denied: {deniedTables.value.join(', ')}</small>}
       {isMetered() && !supports('status') && <small>DynamoDB updates item counts and sizes about every six hours.</small>}
     </div>

@@ -11,6 +11,7 @@ import { loadSample } from '../../state/sample.js';
 import { tableNamed, tables } from '../../state/tables.js';
 import { supports } from '../../state/target.js';
 import { DEFAULT_ENDPOINT, type Target } from '../items/code/target.js';
+import { DeletedTables } from '../tables/deleted.js';
 import { LANGUAGES, type Language, programFor } from './programs.js';
 import './welcome.css';
 
@@ -33,6 +34,7 @@ export function Welcome() {
           <span>Any AWS SDK, the CLI, boto3</span>
         </button>
       </div>
+      {isEmpty && <DeletedTables />}
       <Programs />
       <Kept />
     </div>
