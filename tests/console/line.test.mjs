@@ -93,6 +93,13 @@ test('a line is read as conditions and words', () => {
       'votes == 1 votes === 1 votes != 1 votes <> 1 votes =< 1 votes => 1',
       'votes = 1 | votes = 1 | votes <> 1 | votes <> 1 | votes <= 1 | votes >= 1',
     ],
+    ['votes ≥ 1 votes≤2 votes ≠ 3', 'votes >= 1 | votes <= 2 | votes <> 3'],
+    ['title = “The Matrix” “a b”=‘Ocean’s 11’ „x y“', 'title = "The Matrix" | a b = "Ocean’s 11" | ~x y'],
+    [
+      'genre in (“A, b”,‘c’) title ~ “say "hi"” title = “The M',
+      'genre in "A, b", "c" | title contains "say "hi"" | title = "The M"',
+    ],
+    ['title = "a “b” c" title = Ocean’s ’70s', 'title = "a “b” c" | title = Ocean’s | ~’70s'],
     ['title ^= The title ~ a title !~ b', 'title begins_with The | title contains a | title not contains b'],
     ['title begins_with The title starts with "A b"', 'title begins_with The | title begins_with "A b"'],
     [

@@ -23,12 +23,15 @@ export const SIGNS: Readonly<Record<string, Operator>> = {
   '!=': '<>',
   '!==': '<>',
   '<>': '<>',
+  '≠': '<>',
   '<': '<',
   '<=': '<=',
   '=<': '<=',
+  '≤': '<=',
   '>': '>',
   '>=': '>=',
   '=>': '>=',
+  '≥': '>=',
   '^=': 'begins_with',
   '~': 'contains',
   '*=': 'contains',
@@ -79,7 +82,8 @@ export function needOf(operator: Operator): number {
 const CLOSED = String.raw`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'`;
 /** The last quotation mark may still have to be typed. */
 const QUOTED = `${CLOSED}|"[^"]*$|'[^']*$`;
-const NAME = String.raw`(?:${CLOSED}|[^\s"'()=<>!~^*,:][^\s()=<>!~^*,:]*)`;
+const AROUND_NAME = '()=<>≠≤≥!~^*,:';
+const NAME = String.raw`(?:${CLOSED}|[^\s"'${AROUND_NAME}][^\s${AROUND_NAME}]*)`;
 const SIGN = Object.keys(SIGNS)
   .sort((a, b) => b.length - a.length)
   .map((sign) => sign.replace(/[*^]/g, String.raw`\$&`))
@@ -100,6 +104,21 @@ export function unmatchedIn(text: string): number {
     if (depth < 0) return index;
   }
   return -1;
+}
+
+/** A text in curly quotes. It is matched with those in straight ones, so that curly quotes inside of these stay. */
+const CURLY = new RegExp(
+  String.raw`(?<=^|[\s[${AROUND_NAME}])(?:${QUOTED}|[“”„](.*?)(?:[“”](?=[\s\]${AROUND_NAME}]|$)|$)|[‘‚](.*?)(?:[‘’](?=[\s\]${AROUND_NAME}]|$)|$))`,
+  'g',
+);
+
+/** Phones and word processors curl the quotes around a value. An apostrophe in a word stays, and so does every position in the line. */
+export function withStraightQuotes(line: string): string {
+  return line.replace(CURLY, (found, double?: string, single?: string) => {
+    const inner = double ?? single;
+    const mark = ['"', "'"].find((one) => inner?.includes(one) === false);
+    return mark === undefined ? found : `${mark}${inner}${mark}`.slice(0, found.length);
+  });
 }
 
 export const PATTERNS = {

@@ -11,7 +11,17 @@ import {
   type Word,
   type Written,
 } from './clauses.js';
-import { ENGLISH, ENTRIES, needOf, type Operator, operatorOf, PATTERNS, SIGNS, unmatchedIn } from './spelling.js';
+import {
+  ENGLISH,
+  ENTRIES,
+  needOf,
+  type Operator,
+  operatorOf,
+  PATTERNS,
+  SIGNS,
+  unmatchedIn,
+  withStraightQuotes,
+} from './spelling.js';
 
 export interface Line {
   /** The conditions that must hold whatever the others do. Only these can select a key. */
@@ -24,7 +34,7 @@ export interface Line {
 
 /** Reads a line. `known` are the attributes of the table, which tell a condition from words. */
 export function read(line: string, known: ReadonlySet<string>): Line {
-  return new Reader(line, known).read();
+  return new Reader(withStraightQuotes(line), known).read();
 }
 
 /** A text without its quotation marks, also if the last one is still to be typed. */
