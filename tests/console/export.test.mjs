@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import Papa from 'papaparse';
 import { open, shot } from './support/console.mjs';
-import { said } from './support/items.mjs';
+import { column, said, withTable } from './support/items.mjs';
 import { source } from './support/source.mjs';
 
 const { writerOf } = await source('views/items/transfer/writers.ts');
@@ -134,6 +134,27 @@ async function download(page, format) {
   ]);
   return { name: file.suggestedFilename(), text: await readFile(await file.path(), 'utf8') };
 }
+
+test('an export and its preview have the order of the grid, also if that is sorted and grouped', async (t) => {
+  const items = [...'abab'].map((PK, n) => ({ PK, SK: String(n), rank: n }));
+  const page = await withTable(t, 'Ranked', items, {
+    key: 'PK',
+    keys: [{ AttributeName: 'SK', KeyType: 'RANGE' }],
+    attributes: [{ AttributeName: 'SK', AttributeType: 'S' }],
+    query: '?sort=-rank',
+  });
+  await said(page, /4 items/);
+  const expected = ['3', '1', '2', '0'];
+  assert.deepEqual(await column(page, 'SK'), expected);
+  const keysIn = (text) => JSON.parse(text).map(({ SK }) => SK);
+  for (const isSelected of [false, true]) {
+    await page.getByLabel('Select all').setChecked(isSelected);
+    await page.getByRole('button', { name: 'Export', exact: true }).click();
+    assert.deepEqual(keysIn(await page.getByLabel('Preview').inputValue()), expected);
+    assert.deepEqual(keysIn((await download(page, 'JSON')).text), expected);
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
+  }
+});
 
 test('all that was asked for is exported, also what nobody has scrolled to, or what was chosen', async () => {
   const page = await open('/table/Movie/items');

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ListBackupsCommand } from '@aws-sdk/client-dynamodb';
+import { CreateTableCommand, DeleteTableCommand, ListBackupsCommand } from '@aws-sdk/client-dynamodb';
 import { scaled } from '../support/scale.mjs';
-import { documents, filmOf, open, server, shot } from './support/console.mjs';
-import { ask, column, found, grid, line, rows, said, setOption, withTable } from './support/items.mjs';
+import { documents, filmOf, open, server, shot, withFewRows } from './support/console.mjs';
+import { ask, column, found, grid, line, rows, said, setOption, simpleTable, withTable } from './support/items.mjs';
 import { asks, holdEffects } from './support/late.mjs';
 import { deferBatch } from './support/unprocessed.mjs';
 
@@ -21,6 +21,35 @@ test('shows keys first, with their types, and reads on while one scrolls', async
   await grid(page).press('End');
   await said(page, /750 of 3,201 scanned/);
   await shot(page, 'items');
+});
+
+test('a query says that more items may follow, and loads them all on request', async (t) => {
+  const items = numbers(0, 300).map((n) => ({ id: 'one', n, even: n % 2 === 0 }));
+  const page = await withTable(t, 'Partial', items, {
+    keys: [{ AttributeName: 'n', KeyType: 'RANGE' }],
+    attributes: [{ AttributeName: 'n', AttributeType: 'N' }],
+    query: `?${new URLSearchParams({ q: 'id = one even = true' })}`,
+    options: { preparation: withFewRows },
+  });
+  await said(page, /125 returned, 250 scanned so far.*More items may follow/);
+  await page.getByRole('checkbox', { name: 'Select the loaded items' }).check();
+  await page.getByText('Only the 125 loaded items selected').waitFor();
+  await shot(page, 'items-partial');
+  await page.getByRole('button', { name: 'Load all' }).click();
+  await said(page, /150 items returned, 300 scanned[\d. ]+RCU$/);
+  await page.getByRole('checkbox', { name: 'Select all', checked: false }).check();
+  await page.getByText('150 items selected').waitFor();
+});
+
+test('a table that is created again has its own columns, also after as many writes', async (t) => {
+  const TableName = 'Again';
+  const page = await withTable(t, TableName, [{ id: 'a', before: 1 }]);
+  await page.getByRole('columnheader', { name: /^before/ }).waitFor();
+  await documents.send(new DeleteTableCommand({ TableName }));
+  await documents.send(new CreateTableCommand(simpleTable(TableName)));
+  await documents.put({ TableName, Item: { id: 'a', after: 1 } });
+  await page.getByRole('columnheader', { name: /^after/ }).waitFor();
+  await page.getByRole('columnheader', { name: /^before/ }).waitFor({ state: 'detached' });
 });
 
 test('C12: of thousands of items only the rows in sight exist', async (t) => {

@@ -5,6 +5,7 @@ export interface TableDescription {
   readonly TableName: string;
   readonly TableStatus: string;
   readonly TableArn: string;
+  readonly TableId?: string;
   readonly ItemCount: number;
   readonly TableSizeBytes: number;
   readonly CreationDateTime: number;

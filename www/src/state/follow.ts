@@ -11,15 +11,17 @@ const PAUSE_MS = 500;
 const DIRECTORY_POLL_MS = 1_000;
 const TRANSITION_POLL_MS = 3_000;
 
-/** How much was written to each table when it was last described. */
-let described: ReadonlyMap<string, number> = new Map();
+/** The state of each table when it was last described. */
+let described: ReadonlyMap<string, string> = new Map();
 let isBusy = false;
 /** An endpoint that was away may be another one: a region in memory begins anew with each start. */
 let wasAway = false;
 
 effect(() => {
-  if (silence.value !== undefined) wasAway = true;
-  else if (frame.value !== undefined && (tables.value !== undefined || wasAway)) untracked(() => void catchUp());
+  if (silence.value !== undefined) {
+    wasAway = true;
+    described = new Map();
+  } else if (frame.value !== undefined && (tables.value !== undefined || wasAway)) untracked(() => void catchUp());
 });
 
 /** Counts the polls of a database that does not report its writes. Any item may have changed between two of them. */
@@ -79,11 +81,12 @@ function staleTables(): readonly string[] | 'all' | undefined {
   return stale.length === 0 ? undefined : stale;
 }
 
-function writesOf(partitions: readonly PartitionDescription[]): ReadonlyMap<string, number> {
-  const writes = new Map<string, number>();
-  for (const { table, index, replicas } of partitions) {
+/** A table that was created again may have as many writes as before, but has other partitions. */
+function writesOf(partitions: readonly PartitionDescription[]): ReadonlyMap<string, string> {
+  const writes = new Map<string, string>();
+  for (const { id, table, index, replicas } of partitions) {
     const committed = index === undefined ? Math.max(...replicas.map((replica) => replica.committed)) : 0;
-    writes.set(table, (writes.get(table) ?? 0) + committed);
+    writes.set(table, `${writes.get(table) ?? ''} ${id}:${committed}`);
   }
   return writes;
 }

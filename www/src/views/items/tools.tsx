@@ -1,5 +1,6 @@
 // What can be done with the items: in general, or with those that are chosen.
 import type { Signal } from '@preact/signals';
+import { useMemo } from 'preact/hooks';
 import type { Item } from '../../backend/backend.js';
 import { formatJson } from '../../backend/json.js';
 import { itemsWords } from '../../data/item-words.js';
@@ -38,7 +39,10 @@ interface ToolsProps {
 
 export function Tools(props: ToolsProps) {
   const { table, attributes, answer, choice, columns, wishes, isGrouped } = props;
-  const chosen = choice.among(answer.rows.value);
+  const rows = useMemo(() => answer.arranged(answer.rows.value, isGrouped), [answer, answer.rows.value, isGrouped]);
+  const chosen = choice.among(rows);
+  const isCutShort = chosen.length === rows.length && answer.reading.state.value !== 'done';
+  const exportAll = () => exportItems(table, answer.arranged(answer.rows.peek(), isGrouped), () => answer.all(isGrouped));
   const add = () => note({ item: 'new' });
   const toggleGrouping = () => note({ group: isGrouped ? 'off' : 'on' });
   const toggleRefresh = () => {
@@ -50,7 +54,7 @@ export function Tools(props: ToolsProps) {
       { group: 'Items', name: 'Create item', keywords: ['new item', 'PutItem'], keys: 'n', needs: 'writes', run: add },
       { group: 'Items', name: 'Show request as code', keys: 'c', run: showCode },
       { group: 'Items', name: `Import items into ${table.TableName}`, needs: 'writes', run: () => importItems(table) },
-      { group: 'Items', name: 'Export results', run: () => exportItems(table, () => answer.all()) },
+      { group: 'Items', name: 'Export results', run: exportAll },
       {
         group: 'Items',
         name: isGrouped ? 'Ungroup items' : 'Group by partition key',
@@ -70,7 +74,7 @@ export function Tools(props: ToolsProps) {
   return (
     <div class="tools" role="toolbar" aria-label={chosen.length > 0 ? 'Selected items' : 'Items'}>
       {chosen.length > 0 ? (
-        <WithChosen table={table} chosen={chosen} choice={choice} />
+        <WithChosen table={table} chosen={chosen} choice={choice} isCutShort={isCutShort} />
       ) : (
         <>
           <Popover button="Code" buttonClass="small code-button" title="Request as code">
@@ -82,7 +86,7 @@ export function Tools(props: ToolsProps) {
               Import
             </button>
           )}
-          <button type="button" class="small" onClick={() => exportItems(table, () => answer.all())}>
+          <button type="button" class="small" onClick={exportAll}>
             Export
           </button>
           <Popover button="More" label="More actions" buttonClass="small" title="More actions">
@@ -124,11 +128,19 @@ export function Tools(props: ToolsProps) {
   );
 }
 
-function WithChosen({ table, chosen, choice }: { table: TableDescription; chosen: readonly Item[]; choice: Choice }) {
+interface WithChosenProps extends Pick<ToolsProps, 'table' | 'choice'> {
+  readonly chosen: readonly Item[];
+  /** True if every row is selected, but the query may have more items. */
+  readonly isCutShort: boolean;
+}
+
+function WithChosen({ table, chosen, choice, isCutShort }: WithChosenProps) {
   const names = itemsWords(table, chosen);
   return (
     <>
-      <b title={names}>{amount(chosen.length, 'item')} selected</b>
+      <b title={names}>
+        {isCutShort ? `Only the ${amount(chosen.length, 'loaded item')}` : amount(chosen.length, 'item')} selected
+      </b>
       {supports('writes') && (
         <button
           type="button"

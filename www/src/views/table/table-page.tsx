@@ -35,6 +35,8 @@ export function TablePage({ name, page }: { name: string; page: string }) {
   if (table === undefined) return <Missing name={name} />;
   const shown = Object.hasOwn(CONTENTS, page) ? (page as PageId) : 'items';
   const Content = CONTENTS[shown];
+  // What a page has learnt is not true of another table with the same name.
+  const identity = `${name} ${table.TableId} ${table.CreationDateTime}`;
   return (
     <div class="table-page">
       <header>
@@ -47,7 +49,7 @@ export function TablePage({ name, page }: { name: string; page: string }) {
           ))}
         </nav>
       </header>
-      {supports(PAGE_NEEDS[shown]) ? <Content key={name} table={table} /> : <Unsupported needs={PAGE_NEEDS[shown]} />}
+      {supports(PAGE_NEEDS[shown]) ? <Content key={identity} table={table} /> : <Unsupported needs={PAGE_NEEDS[shown]} />}
     </div>
   );
 }

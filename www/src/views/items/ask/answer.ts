@@ -4,11 +4,12 @@ import type { Document, Item } from '../../../backend/backend.js';
 import { isSameItem } from '../../../data/changes.js';
 import { isKvTable, kvValue } from '../../../data/kv.js';
 import { compareValues } from '../../../data/order.js';
-import { type TableDescription, valueIn } from '../../../data/table.js';
+import { type KeyElement, type TableDescription, valueIn } from '../../../data/table.js';
 import type { Change } from '../../../state/changes.js';
 import { backend } from '../../../state/connection.js';
 import { isMetered } from '../../../state/target.js';
 import type { Attributes } from '../attributes.js';
+import { collectionsOf } from '../grid/collections.js';
 import { idOf } from '../grid/id.js';
 import { fits } from './fits.js';
 import { readLine } from './kv-line.js';
@@ -93,10 +94,26 @@ export class Answer {
     this.reading = new Reading(pagesOf(this.#question, this.#region), isMetered(this.#region) ? METERED_PAGES : undefined);
   }
 
-  /** Everything that was asked for, also what nobody has scrolled to. What changes something is not asked twice. */
-  async *all(): AsyncGenerator<readonly Item[]> {
-    if (this.isWrite) yield this.rows.peek();
-    else for await (const { items } of pagesOf(this.#question, this.#region)) yield items;
+  /** The key schema by whose partition key the rows can be grouped. A statement's rows may lack the keys, and a vector search is ordered by distance. */
+  get grouping(): readonly KeyElement[] | undefined {
+    return this.plan === undefined || this.operation === 'SearchVectors' ? undefined : schemaOf(this.plan);
+  }
+
+  /** Sorted rows in the order of the grid. */
+  arranged(rows: readonly Item[], isGrouped: boolean): readonly Item[] {
+    return isGrouped && this.grouping !== undefined ? collectionsOf(rows, this.grouping).rows : rows;
+  }
+
+  /** Everything that was asked for in the order of the grid, also what nobody has scrolled to. What changes something is not asked twice. */
+  async *all(isGrouped: boolean): AsyncGenerator<readonly Item[]> {
+    if (this.isWrite) return yield this.rows.peek();
+    const unsorted: (readonly Item[])[] = [];
+    for await (const { items } of pagesOf(this.#question, this.#region)) {
+      if (this.isSortedHere) unsorted.push(items);
+      // An empty page lets the caller stop. DynamoDB's own order keeps each item collection together.
+      yield this.isSortedHere ? [] : items;
+    }
+    if (this.isSortedHere) yield this.arranged(sorted(this.#table, unsorted.flat(), this.asked.sort), isGrouped);
   }
 
   /** True if it is the same question as another one, asked again. */
@@ -196,12 +213,15 @@ export class Answer {
   }
 }
 
+function schemaOf({ index, table }: Plan): readonly KeyElement[] {
+  return index !== undefined && 'KeySchema' in index ? index.KeySchema : table.KeySchema;
+}
+
 /** The attribute that a query's items come sorted by. */
 function orderOf(plan: Plan): string | undefined {
   if (plan.operation !== 'Query') return undefined;
-  const schema = plan.index !== undefined && 'KeySchema' in plan.index ? plan.index.KeySchema : plan.table.KeySchema;
   const fixed = new Set(plan.keys.filter(({ operator }) => operator === '=').map(({ name }) => name));
-  return schema.find(({ KeyType, AttributeName }) => KeyType === 'RANGE' && !fixed.has(AttributeName))?.AttributeName;
+  return schemaOf(plan).find(({ KeyType, AttributeName }) => KeyType === 'RANGE' && !fixed.has(AttributeName))?.AttributeName;
 }
 
 /** Items by one attribute. Those without it are last in both directions. */

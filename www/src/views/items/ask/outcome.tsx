@@ -59,6 +59,7 @@ export function Outcome({ answer, onVia, onRefresh }: OutcomeProps) {
       <p class="outcome problem" role="alert">
         {sentenceOf(problem)}
         {hyphenated !== undefined && `. Quote names that contain a hyphen: "${hyphenated}"`}
+        {plan === undefined && /[“”‘’≤≥≠]/.test(answer.asked.line) && `. PartiQL requires straight quotes, and <=, >= or <>`}
       </p>
     );
   }
@@ -114,6 +115,14 @@ function Progress({ answer: { plan, reading, isWrite, isSortedHere } }: { answer
           Stop
         </button>
       )}
+      {state === 'paused' && (
+        <span>
+          More items may follow.{' '}
+          <button type="button" class="link" onClick={() => void reading.want(Number.POSITIVE_INFINITY)}>
+            Load all
+          </button>
+        </span>
+      )}
       {state === 'stopped' && isSortedHere && <span>Only these items are sorted</span>}
       {state === 'stopped' && (
         <button type="button" class="link" onClick={() => reading.goOn()}>
@@ -127,7 +136,7 @@ function Progress({ answer: { plan, reading, isWrite, isSortedHere } }: { answer
 function progressOf(found: number, read: number, all: number | undefined, isWhole: boolean): string {
   const isFiltered = found !== read;
   if (isWhole) return isFiltered ? `${amount(found, 'item')} returned, ${count(read)} scanned` : amount(found, 'item');
-  const sofar = all === undefined ? `${count(read)} scanned` : `${count(read)} of ${count(all)} scanned`;
+  const sofar = all === undefined ? `${count(read)} scanned so far` : `${count(read)} of ${count(all)} scanned`;
   return isFiltered ? `${count(found)} returned, ${sofar}` : sofar;
 }
 

@@ -72,9 +72,10 @@ export function Grid({ table, answer, columns, grouping, choice, open, onOpen, o
     const at = rows.findIndex((item) => idOf(table, item) === open);
     if (at !== -1) move(at, column.value);
   }, [rows]);
+  // Deleted rows make room for the next ones, too.
   useEffect(() => {
     void answer.reading.want(to + AHEAD);
-  }, [answer, to]);
+  }, [answer, to, rows.length]);
 
   const openAt = (at: number) => {
     const item = rows[at];
@@ -158,6 +159,7 @@ export function Grid({ table, answer, columns, grouping, choice, open, onOpen, o
         columns={columns}
         sort={sort || order || ''}
         areAllChosen={areAllChosen}
+        isComplete={answer.reading.state.value === 'done'}
         onSort={(name) => onSort(nextSort(name, sort, order))}
         onChooseAll={() => (areAllChosen ? choice.clear() : choice.all(rows))}
       />

@@ -7,12 +7,14 @@ interface HeadProps {
   readonly columns: readonly Column[];
   readonly sort: string;
   readonly areAllChosen: boolean;
+  /** False while the query may have more items than the grid. */
+  readonly isComplete: boolean;
   readonly onSort: (name: string) => void;
   readonly onChooseAll: () => void;
 }
 
 /** The names and types of the columns. A press sorts by one, the next one turns the order round. */
-export function Head({ columns, sort, areAllChosen, onSort, onChooseAll }: HeadProps) {
+export function Head({ columns, sort, areAllChosen, isComplete, onSort, onChooseAll }: HeadProps) {
   const cells = columns.map(({ name, label, type, key, isEdge, summarized }) => {
     if (summarized !== undefined) {
       return (
@@ -39,11 +41,12 @@ export function Head({ columns, sort, areAllChosen, onSort, onChooseAll }: HeadP
     );
   });
   const fixed = fixedIn(columns);
+  const chooseAll = isComplete ? 'Select all' : 'Select the loaded items';
   return (
     <div role="row" class="head-row" aria-rowindex={1}>
       <div class="fixed">
         <span role="columnheader" class="cell choice">
-          <input type="checkbox" checked={areAllChosen} aria-label="Select all" onChange={onChooseAll} />
+          <input type="checkbox" checked={areAllChosen} aria-label={chooseAll} title={chooseAll} onChange={onChooseAll} />
         </span>
         {cells.slice(0, fixed)}
       </div>

@@ -7,7 +7,6 @@ import { Dialog } from '../../../parts/dialog.js';
 import { Segments } from '../../../parts/segments.js';
 import { copy } from '../../../state/copy.js';
 import { sentenceOf, tell } from '../../../state/notices.js';
-import { isMetered } from '../../../state/target.js';
 import type { Source } from './export.js';
 import { ENDINGS, FORMATS, type Format, writerOf } from './writers.js';
 import './transfer.css';
@@ -17,27 +16,26 @@ const LETTERS = 4_000;
 
 interface ExportWindowProps {
   readonly table: TableDescription;
-  readonly items: Source;
+  readonly items: readonly Item[];
+  readonly source: Source | undefined;
   readonly onClose: () => void;
 }
 
-export function ExportWindow({ table, items, onClose }: ExportWindowProps) {
+export function ExportWindow({ table, items, source, onClose }: ExportWindowProps) {
   const [format, setFormat] = useState<Format>('json');
-  const [first, setFirst] = useState<readonly Item[]>();
   const [written, setWritten] = useState<number>();
   const [problem, setProblem] = useState<string>();
   const isStopped = useRef(false);
   useEffect(() => {
-    firstOf(items).then(setFirst, (error: unknown) => setProblem(sentenceOf(error)));
     return () => {
       isStopped.current = true;
     };
   }, []);
   const preview = useMemo(() => {
     const writer = writerOf(format, table);
-    writer.add(first ?? []);
+    writer.add(items.slice(0, PREVIEWED));
     return writer.end().join('').replace('\uFEFF', '').slice(0, LETTERS);
-  }, [format, first]);
+  }, [format]);
 
   /** Writes all items and gives the text to `take`, unless somebody stops it. `what` says what is in it. */
   const write = async (take: (parts: readonly string[], what: string) => boolean | Promise<boolean>) => {
@@ -46,7 +44,7 @@ export function ExportWindow({ table, items, onClose }: ExportWindowProps) {
     try {
       const writer = writerOf(format, table);
       let sum = 0;
-      for await (const page of pagesOf(items)) {
+      for await (const page of source?.() ?? [items]) {
         writer.add(page);
         sum += page.length;
         setWritten(sum);
@@ -66,24 +64,21 @@ export function ExportWindow({ table, items, onClose }: ExportWindowProps) {
     return true;
   };
   const copyAll = (parts: readonly string[], what: string) => copy(parts.join('').replace('\uFEFF', ''), what);
-  const what = Array.isArray(items) ? amount(items.length, 'item') : 'results';
+  const what = source === undefined ? amount(items.length, 'item') : 'results';
   return (
     <Dialog title={`Export ${what} from ${table.TableName}`} isWide={true} onClose={onClose}>
       <div class="sheet">
         <Segments label="Format" choices={FORMATS} chosen={format} onChoose={setFormat} />
-        <textarea
-          class="transfer-text"
-          readOnly={true}
-          aria-label="Preview"
-          value={first === undefined ? 'Reading…' : preview}
-        />
+        <textarea class="transfer-text" readOnly={true} aria-label="Preview" value={preview} />
         {problem !== undefined && (
           <p class="problem" role="alert">
             {problem}
           </p>
         )}
         <div class="row">
-          <small aria-live="polite">{written === undefined ? hintOf(format) : `${count(written)} written…`}</small>
+          <small aria-live="polite">
+            {written === undefined ? hintOf(format) : written === 0 ? 'Reading…' : `${count(written)} written…`}
+          </small>
           {written !== undefined && (
             <button
               type="button"
@@ -114,21 +109,6 @@ export function ExportWindow({ table, items, onClose }: ExportWindowProps) {
 function hintOf(format: Format): string {
   if (format === 'csv') return 'Strings that a spreadsheet would evaluate or round are quoted. Import removes the quotes.';
   return format === 'typed' ? 'The format of DynamoDB’s S3 export and import' : 'Preview of the first items';
-}
-
-async function* pagesOf(items: Source): AsyncIterable<readonly Item[]> {
-  if (typeof items === 'function') yield* items();
-  else yield items;
-}
-
-async function firstOf(items: Source): Promise<readonly Item[]> {
-  const first: Item[] = [];
-  for await (const page of pagesOf(items)) {
-    first.push(...page.slice(0, PREVIEWED - first.length));
-    // With a selective filter, a full preview could take a scan of the whole table.
-    if (first.length === PREVIEWED || isMetered()) break;
-  }
-  return first;
 }
 
 function save(name: string, parts: readonly string[]): void {
