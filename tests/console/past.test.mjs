@@ -78,6 +78,17 @@ test('what has changed since a moment is shown exactly, and single items come ba
   await page.close();
 });
 
+test('a change of type, and one at the end of a long string, is visible', async () => {
+  const [TableName, long] = ['Subtle', 'x'.repeat(500)];
+  const second = await remembered(TableName, [{ id: 'subtle', count: 5, text: `${long} before` }]);
+  await documents.put({ TableName, Item: { id: 'subtle', count: '5', text: `${long} after` } });
+  const page = await open(`/table/${TableName}/backups?since=${second}`);
+  await found(page, '5 (Number) → "5" (String)')
+    .filter({ hasText: /x before → …x+ after/ })
+    .waitFor();
+  await page.close();
+});
+
 test('many differences have pages, and the counts are those of the whole table', async () => {
   const TableName = 'Long';
   const second = await remembered(

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import { type Difference, differences } from '../../../data/changes.js';
+import { contrast } from '../../../data/contrast.js';
 import { itemWords, valueWords } from '../../../data/item-words.js';
 import { isSameContent } from '../../../data/kv.js';
 import { visible } from '../../../data/plain-json.js';
@@ -94,12 +95,13 @@ function Differing({ table, found: { was, is } }: { table: TableDescription; fou
 }
 
 function Attribute({ difference: { path, was, wanted: is }, isPair }: { difference: Difference; isPair: boolean }) {
+  const [before, after] = contrast([was, is], LONGEST);
   return (
     <div>
       <dt>{visible(path.join('.'))}</dt>
       {isPair ? (
         <dd>
-          <del>{valueWords(was, LONGEST)}</del> <span aria-hidden="true">→</span> <ins>{valueWords(is, LONGEST)}</ins>
+          <del>{before}</del> <span aria-hidden="true">→</span> <ins>{after}</ins>
         </dd>
       ) : (
         <dd>{valueWords(was ?? is, LONGEST)}</dd>
