@@ -101,7 +101,11 @@ test('C3: an item that somebody else has deleted is not brought back unasked', a
 
 test('C4: a deleted item can be taken back, and one that was changed meanwhile is not deleted', async () => {
   const item = { id: 'doomed', at: 1, note: 'seen' };
-  const drawer = await Drawer.open(item);
+  await documents.put({ TableName, Item: item });
+  // Otherwise, the drawer would soon show the other write.
+  const preparation = (page) => page.route('**/_snowglobe/live?*', (route) => route.fulfill({ status: 400 }));
+  const drawer = new Drawer(await open(pathOf('doomed'), { preparation }));
+  await drawer.says('No changes');
   const remove = async () => {
     await drawer.press('More');
     await drawer.press('Delete');
@@ -113,6 +117,7 @@ test('C4: a deleted item can be taken back, and one that was changed meanwhile i
   await remove();
   await drawer.told('Deleted doomed · 1');
   await drawer.closed();
+  await drawer.page.unrouteAll();
   assert.equal(await noteOf('doomed'), undefined);
   await drawer.page.keyboard.press('Control+z');
   await rows(drawer.page).filter({ hasText: 'doomed' }).waitFor();
@@ -444,6 +449,33 @@ test('writes are taken back one after another, the last one first, also when not
   await page.keyboard.press('Control+z');
   await drawer.told('Nothing to undo');
   assert.equal((await noteOf('steps')).note, 'one');
+  await drawer.close();
+});
+
+test('an open item follows other writers, and a draft says what it lacks', async () => {
+  const drawer = await Drawer.open({ id: 'live', note: 'one', paid: 0, price: 1 });
+  const status = (text) => drawer.box.getByRole('status').filter({ hasText: text });
+  // Not a change yet, but on its way to one.
+  await drawer.field('price').fill('1.0');
+  await write('live', 'added', 'theirs');
+  assert.equal(await drawer.field('added').inputValue(), 'theirs');
+  assert.equal(await drawer.field('price').inputValue(), '1.0');
+  await drawer.field('note').fill('two');
+  await write('live', 'paid', 1);
+  await status('Another writer has changed paid.').waitFor();
+  await drawer.press('Show changes');
+  await status('Another writer').waitFor({ state: 'detached' });
+  assert.deepEqual([await drawer.field('paid').inputValue(), await drawer.field('note').inputValue()], ['1', 'two']);
+  await write('live', 'note', 'two');
+  await drawer.save();
+  await drawer.told('Nothing to save: another writer has made the same change to live');
+  await drawer.says('No changes');
+  await documents.delete({ TableName, Key: { id: 'live', at: 1 } });
+  await status('This item has been deleted.').waitFor();
+  await drawer.page.reload();
+  await drawer.box.getByText('No item has this key.').waitFor();
+  await write('live', 'note', 'back');
+  assert.equal(await drawer.field('note').inputValue(), 'back');
   await drawer.close();
 });
 

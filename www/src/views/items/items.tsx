@@ -160,7 +160,7 @@ export function Items({ table }: { table: TableDescription }) {
           />
         )}
         {answer !== undefined && <Nothing answer={answer} attributes={attributes} onAsk={ask} />}
-        <Drawer table={table} item={open} />
+        <Drawer table={table} item={open} query={latest} />
       </div>
     </div>
   );

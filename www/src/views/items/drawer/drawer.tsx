@@ -11,10 +11,12 @@ import { note, route } from '../../../state/route.js';
 import { supports } from '../../../state/target.js';
 import { undoLast } from '../../../state/undo-history.js';
 import { idOf } from '../grid/id.js';
+import { useCurrent } from './current.js';
 import type { Editing } from './editing.js';
 import { Foot } from './foot.js';
 import { duplicate, More } from './more.js';
 import { useOpened } from './opened.js';
+import { Outdated } from './outdated.js';
 import { removeOpened, save } from './save.js';
 import { TextView } from './text-view.js';
 import { Tree } from './tree.js';
@@ -27,14 +29,17 @@ interface DrawerProps {
   readonly table: TableDescription;
   /** What the address has as `item`: a key in DynamoDB JSON, or `new`. Without it there is no drawer. */
   readonly item: string | undefined;
+  /** The grid's latest query. */
+  readonly query: unknown;
 }
 
-export function Drawer({ table, item }: DrawerProps) {
-  return item ? <OpenDrawer table={table} address={item} /> : null;
+export function Drawer({ table, item, query }: DrawerProps) {
+  return item ? <OpenDrawer table={table} address={item} query={query} /> : null;
 }
 
-function OpenDrawer({ table, address }: { table: TableDescription; address: string }) {
+function OpenDrawer({ table, address, query }: Omit<DrawerProps, 'item'> & { address: string }) {
   const opened = useOpened(table, address);
+  const newer = useCurrent(table, opened, query);
   const box = useRef<HTMLElement>(null);
   const [form, setForm] = useState<Form>('tree');
   const editing = opened?.editing;
@@ -74,6 +79,7 @@ function OpenDrawer({ table, address }: { table: TableDescription; address: stri
           ) : (
             <TextView key={`${form} ${isWritable}`} editing={editing} form={form} />
           )}
+          {newer !== undefined && <Outdated editing={editing} newer={newer} />}
           {isWritable && <Foot editing={editing} onSave={() => void saveAndShow(table, editing)} />}
           {writeObstacle.value !== undefined && (
             <footer class="drawer-foot">

@@ -1,10 +1,10 @@
 // One item while it is edited: what was read, what is wanted, and what stands between them.
-import { computed, effect, type ReadonlySignal, signal } from '@preact/signals';
+import { batch, computed, effect, type ReadonlySignal, signal } from '@preact/signals';
 import type { Backend, Item } from '../../../backend/backend.js';
-import { clashesIn, type Difference, differences, isSame, isSameItem } from '../../../data/changes.js';
+import { clashesIn, type Difference, differences, isSame, isSameItem, withDifferences } from '../../../data/changes.js';
 import { faultOf, faultWords } from '../../../data/faults.js';
 import type { TextForm } from '../../../data/item-text.js';
-import { isKvTable, kvDefect, kvItem, storedKey, withEdits } from '../../../data/kv.js';
+import { isKvTable, kvDefect, kvItem, pathLabel, storedKey, withEdits } from '../../../data/kv.js';
 import { visible } from '../../../data/plain-json.js';
 import { keyOf, type TableDescription } from '../../../data/table.js';
 import { Action } from '../../../state/action.js';
@@ -83,7 +83,9 @@ export class Editing {
       if (name !== undefined) return misnamedWords(name);
       if (unread === undefined) {
         const fault = faultOf({ M: this.item.value });
-        return fault === undefined ? this.#storeFault() : faultWords(fault);
+        return fault === undefined
+          ? this.#storeFault()
+          : faultWords({ ...fault, path: fault.path.length === 0 ? [] : [pathLabel(table, fault.path)] });
       }
       return unread.line === undefined ? unread.problem : `Line ${unread.line}: ${unread.problem}`;
     });
@@ -174,6 +176,17 @@ export class Editing {
     }
     this.rebase(now, this.wanted.value);
     return true;
+  }
+
+  /** Takes over another writer's changes, unless there is a draft. Other fields keep their order, and their text: `1.0` may be half typed. */
+  refresh(now: Item): void {
+    this.readNow();
+    const read = this.read.value;
+    if (read === undefined || this.isChanged.value) return;
+    batch(() => {
+      this.item.value = withDifferences(this.item.value, differences(read, now));
+      this.read.value = withDifferences(read, differences(read, now));
+    });
   }
 
   /** Wants these differences from `now`, whatever was read before. */

@@ -18,6 +18,9 @@ export interface Opened {
   readonly address: string;
   /** The last writes of the console before it was read. */
   readonly known: typeof changes.value;
+  /** Undefined for a new item, and for an invalid address. */
+  readonly key: Item | undefined;
+  readonly reopen: () => void;
   readonly editing?: Editing;
   readonly problem?: string;
 }
@@ -31,7 +34,7 @@ export function useOpened(table: TableDescription, address: string): Opened | un
     const open = async () => {
       const known = changes.peek();
       const next = await openedAt(table, address, region);
-      if (!isLate) setOpened({ ...next, known });
+      if (!isLate) setOpened({ ...next, known, key: keyFrom(table, address), reopen: () => void open() });
     };
     void open();
     return () => {
@@ -44,7 +47,11 @@ export function useOpened(table: TableDescription, address: string): Opened | un
   return opened;
 }
 
-async function openedAt(table: TableDescription, address: string, region: Backend | undefined): Promise<Omit<Opened, 'known'>> {
+async function openedAt(
+  table: TableDescription,
+  address: string,
+  region: Backend | undefined,
+): Promise<Pick<Opened, 'address' | 'editing' | 'problem'>> {
   if (address === 'new') {
     if (region?.isReadOnly) return { address, problem: 'The connection is read-only.' };
     const name = draftName(table, undefined, region);

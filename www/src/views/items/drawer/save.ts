@@ -2,7 +2,8 @@
 import type { Item } from '../../../backend/backend.js';
 import { differences, reversed, withDifferences } from '../../../data/changes.js';
 import { itemWords } from '../../../data/item-words.js';
-import { isKvTable, pathLabel, withEdits } from '../../../data/kv.js';
+import { pathLabel, withEdits } from '../../../data/kv.js';
+import { tell } from '../../../state/notices.js';
 import { note, route } from '../../../state/route.js';
 import type { Outcome } from '../../../state/undo-history.js';
 import type { Writer } from '../../../state/writer.js';
@@ -93,8 +94,11 @@ async function write(writer: Writer, editing: Editing): Promise<Saved | undefine
       return { text: names.length === 0 ? `Repaired ${name}` : `Saved ${name}: ${listWords(names)}`, undo, item: written };
     }
     if (!editing.follow(await readItem(table, before, region))) return undefined;
-    // The application has made the same change, or repaired the item: its version must stay valid.
-    if (isKvTable(table) && !editing.needsSave.value) return undefined;
+    // The application has made the same change, or repaired the item.
+    if (!editing.needsSave.value) {
+      tell({ kind: 'done', text: `Nothing to save: another writer has made the same change to ${itemWords(table, before)}` });
+      return undefined;
+    }
   }
   editing.refusal.value = 'Not saved: the item keeps being modified concurrently. Try again.';
   return undefined;
