@@ -109,9 +109,11 @@ test('recovery is switched on with its period, and off', async () => {
   const page = await open('/table/Recovered/backups');
   const days = page.getByLabel('Recovery period (days)');
   await page.getByRole('button', { name: 'Turn on', disabled: false }).waitFor();
+  await page.getByRole('button', { name: 'Create backup' }).click();
+  await page.getByRole('alert').filter({ hasText: 'Enter 3 to 255 characters' }).waitFor();
   await days.fill('99');
   await days.press('Enter');
-  await page.getByRole('alert').filter({ hasText: 'Member must have value less than or equal to 35' }).waitFor();
+  await page.getByRole('alert').filter({ hasText: 'Enter a whole number from 1 to 35' }).waitFor();
   await days.fill('7');
   await days.press('Enter');
   await page.getByRole('heading', { name: '(PITR): on, 7 days' }).waitFor();

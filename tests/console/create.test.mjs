@@ -67,7 +67,41 @@ test('the request can be written by hand, and the form follows it', async () => 
   await page.close();
 });
 
-test('what AWS refuses is told in its words, beside the field that it is about', async () => {
+test('a key keeps its type while its name is typed, and an index what was typed or written for it', async () => {
+  const page = await open('/create?name=Typed');
+  const type = (name, text) => field(page, name).pressSequentially(text);
+  await field(page, 'Partition key').fill('order');
+  await field(page, 'Partition key: type').selectOption('N');
+  await type('Sort key', 'orderDate');
+  await page.getByRole('button', { name: 'Global secondary index (GSI)' }).click();
+  await field(page, 'Index name').fill('ByOrder');
+  await type('Index partition key', 'order');
+  await type('Index sort key', 'total');
+  await field(page, 'Index sort key: type').selectOption('B');
+  await field(page, 'Index sort key').fill('totals');
+  await field(page, 'Partition key').fill('orderId');
+  await page.getByRole('combobox', { name: 'Projection' }).selectOption('INCLUDE');
+  await type('Non-key attributes', 'tags, address');
+  await page.getByRole('radio', { name: 'Provisioned' }).click();
+  const written = JSON.parse(await request(page).inputValue());
+  written.GlobalSecondaryIndexes[0].ProvisionedThroughput.WriteCapacityUnits = 9;
+  await request(page).fill(JSON.stringify(written));
+  await field(page, 'Index name').fill('ByOrders');
+  await field(page, 'Read capacity (RCU)').clear();
+  assert.equal(await field(page, 'Read capacity (RCU)').inputValue(), '');
+  await type('Read capacity (RCU)', '7');
+  await page.getByRole('button', { name: 'Create table' }).click();
+  await page.waitForFunction(() => location.hash === '#/table/Typed/items');
+  const { Table } = await documents.send(new DescribeTableCommand({ TableName: 'Typed' }));
+  const types = Object.fromEntries(Table.AttributeDefinitions.map((one) => [one.AttributeName, one.AttributeType]));
+  assert.deepEqual(types, { orderId: 'N', orderDate: 'S', order: 'N', totals: 'B' });
+  const [{ Projection, ProvisionedThroughput }] = Table.GlobalSecondaryIndexes;
+  assert.deepEqual(Projection.NonKeyAttributes.sort(), ['address', 'tags']);
+  assert.deepEqual([Table.ProvisionedThroughput.ReadCapacityUnits, ProvisionedThroughput.WriteCapacityUnits], [7, 9]);
+  await page.close();
+});
+
+test('why a table is rejected stands beside the field that it is about', async () => {
   const page = await open('/create');
   const told = async (label, sentence) => {
     await page.getByRole('button', { name: 'Create table' }).click();
@@ -78,13 +112,13 @@ test('what AWS refuses is told in its words, beside the field that it is about',
     assert.ok((await group.innerText()).startsWith(label), label);
   };
   await field(page, 'Table name').fill('a b');
-  await told('Table name', 'Member must satisfy regular expression pattern');
+  await told('Table name', 'Enter 3 to 255 characters');
   await field(page, 'Table name').fill('Movie');
   await told('Table name', 'Table already exists: Movie');
   await field(page, 'Table name').fill('Another');
   assert.equal(await page.getByRole('alert').count(), 0);
   await field(page, 'Partition key').fill('');
-  await told('Partition key', 'keySchema.1.member.attributeName');
+  await told('Partition key', 'Enter the name of an attribute');
   await field(page, 'Partition key').fill('id');
   await page.getByRole('button', { name: 'Local secondary index (LSI)' }).click();
   await field(page, 'Index name').fill('ByDate');
@@ -93,7 +127,7 @@ test('what AWS refuses is told in its words, beside the field that it is about',
   await page.getByRole('button', { name: 'Remove ByDate' }).click();
   await page.getByRole('radio', { name: 'Provisioned' }).click();
   await field(page, 'Read capacity (RCU)').fill('0');
-  await told('Capacity', 'Member must have value greater than or equal to 1');
+  await told('Read capacity', 'Enter a whole number of at least 1');
   await page.close();
 });
 

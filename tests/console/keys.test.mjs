@@ -67,12 +67,19 @@ test('the ARN names the region that the server was started with', async (t) => {
   await page.close();
 });
 
-test('what AWS refuses of an index stands beside it', async () => {
+test('why an index is rejected stands beside it', async () => {
   const page = await open('/table/Movie/keys');
-  await page.getByLabel('Index name').fill('x');
-  await page.getByLabel('Index partition key', { exact: true }).fill('genre');
+  const alerts = page.getByRole('alert');
   await button(page, 'Create index').click();
-  await page.getByRole('alert').filter({ hasText: 'Member must have length greater than or equal to 3' }).waitFor();
+  await alerts.filter({ hasText: 'Enter 3 to 255 characters' }).waitFor();
+  await alerts.filter({ hasText: 'Enter the name of an attribute' }).waitFor();
+  // The first invalid field has the focus.
+  await page.keyboard.type('Mistyped');
+  await page.getByLabel('Index partition key', { exact: true }).fill('year');
+  await page.getByLabel('Index partition key: type').selectOption('B');
+  await button(page, 'Create index').click();
+  await alerts.filter({ hasText: 'ValidationException' }).waitFor();
+  assert.equal(await alerts.count(), 1);
   await page.close();
 });
 

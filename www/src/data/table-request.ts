@@ -15,7 +15,7 @@ export const STREAM_VIEWS = {
   NEW_AND_OLD_IMAGES: 'the item before and after the change',
 } as const;
 
-type Index = Pick<IndexDescription, 'IndexName' | 'KeySchema' | 'Projection'>;
+type Index = Pick<IndexDescription, 'IndexName' | 'KeySchema' | 'Projection' | 'ProvisionedThroughput'>;
 type Definition = TableDescription['AttributeDefinitions'][number];
 
 /** Whoever writes the request by hand may have left out anything. */
@@ -37,6 +37,8 @@ export interface IndexDraft {
   readonly copies: 'ALL' | 'KEYS_ONLY' | 'INCLUDE';
   /** The names of what is copied beside the keys, parted by commas. */
   readonly included: string;
+  /** The index in the request, which may have more than the form shows. */
+  readonly source?: Partial<Index>;
 }
 
 export const newRequest = (name: string): TableRequest => ({
@@ -57,21 +59,18 @@ export function nameIn(schema: unknown, type: KeyElement['KeyType']): string {
   return String((schema as Partial<KeyElement>[]).find((part) => part?.KeyType === type)?.AttributeName ?? '');
 }
 
-export function typeIn(request: TableRequest, name: string): KeyType {
-  return definitionsOf(request).find(({ AttributeName }) => AttributeName === name)?.AttributeType ?? 'S';
+/** Undefined for an attribute that is in no key. */
+export function typeIn(request: TableRequest, name: string): KeyType | undefined {
+  return definitionsOf(request).find(({ AttributeName }) => AttributeName === name)?.AttributeType;
 }
 
 function definitionsOf({ AttributeDefinitions }: TableRequest): readonly Definition[] {
-  return Array.isArray(AttributeDefinitions) ? AttributeDefinitions : [];
+  return Array.isArray(AttributeDefinitions) ? AttributeDefinitions.filter(Boolean) : [];
 }
 
-/** The request with another table key. An attribute that is called otherwise keeps its type. */
+/** The request with another table key. A new attribute is a string until `withType()`. */
 export function withKey(request: TableRequest, partition: string, sort: string): TableRequest {
-  const renamed: Definition[] = [
-    { AttributeName: partition, AttributeType: typeIn(request, nameIn(request.KeySchema, 'HASH')) },
-    { AttributeName: sort, AttributeType: typeIn(request, nameIn(request.KeySchema, 'RANGE')) },
-  ];
-  const next = defined({ ...request, KeySchema: schemaOf(partition, sort) }, [...definitionsOf(request), ...renamed]);
+  const next = { ...request, KeySchema: schemaOf(partition, sort) };
   // Local indexes follow with their partition key.
   return withIndexes(next, indexDraftsOf(next));
 }
@@ -86,7 +85,8 @@ function defined(request: TableRequest, known: readonly Definition[]): TableRequ
     Array.isArray(some) ? some : [],
   );
   const schemas = [request.KeySchema, ...indexes.map((index: Partial<Index>) => index?.KeySchema)];
-  const names = schemas.flatMap((schema) => [nameIn(schema, 'HASH'), nameIn(schema, 'RANGE')]).filter((name) => name !== '');
+  const parts = schemas.flatMap((schema): Partial<KeyElement>[] => (Array.isArray(schema) ? schema : []));
+  const names = parts.flatMap((part) => part?.AttributeName || []);
   const types = new Map(known.map(({ AttributeName, AttributeType }) => [AttributeName, AttributeType] as const).reverse());
   return {
     ...request,
@@ -100,10 +100,12 @@ export function indexDraftsOf(request: TableRequest): readonly IndexDraft[] {
   return [...draftsOf(request.GlobalSecondaryIndexes, false), ...draftsOf(request.LocalSecondaryIndexes, true)];
 }
 
-function draftOf({ IndexName, KeySchema, Projection }: Partial<Index>, isLocal: boolean): IndexDraft {
+function draftOf(source: Partial<Index>, isLocal: boolean): IndexDraft {
+  const { IndexName, KeySchema, Projection } = source;
   const { ProjectionType = 'ALL', NonKeyAttributes } = Projection ?? {};
   return {
     isLocal,
+    source,
     name: IndexName ?? '',
     partition: nameIn(KeySchema, 'HASH'),
     sort: nameIn(KeySchema, 'RANGE'),
@@ -112,17 +114,37 @@ function draftOf({ IndexName, KeySchema, Projection }: Partial<Index>, isLocal: 
   };
 }
 
-/** An index as a request has it. */
-export function indexOf({ name, partition, sort, copies, included }: IndexDraft): Index {
-  const names = included.split(',').map((one) => one.trim());
+/** The names in a list with commas. */
+export function namesIn(list: string): readonly string[] {
+  return list.split(',').flatMap((name) => name.trim() || []);
+}
+
+/** An index as a request has it. What the form has not changed stays as it was written. */
+export function indexOf({ isLocal, name, partition, sort, copies, included, source = {} }: IndexDraft): Index {
+  const old = draftOf(source, isLocal);
+  const hasOldKey = partition === old.partition && sort === old.sort;
+  const hasOldProjection = copies === old.copies && included === old.included;
   return {
+    ...source,
     IndexName: name,
-    KeySchema: schemaOf(partition, sort),
-    Projection: {
+    KeySchema: (hasOldKey && source.KeySchema) || schemaOf(partition, sort),
+    Projection: (hasOldProjection && source.Projection) || {
       ProjectionType: copies,
-      ...(copies === 'INCLUDE' && { NonKeyAttributes: names.filter((one) => one !== '') }),
+      ...(copies === 'INCLUDE' && { NonKeyAttributes: namesIn(included) }),
     },
   };
+}
+
+/** `next`, in which each GSI has the table's capacity, unless it had another one than the table in `previous`. */
+export function withIndexCapacity(next: TableRequest, previous: TableRequest): TableRequest {
+  if (!Array.isArray(next.GlobalSecondaryIndexes)) return next;
+  const units = next['ProvisionedThroughput'] as Index['ProvisionedThroughput'];
+  const GlobalSecondaryIndexes = next.GlobalSecondaryIndexes.map((index: Index) => {
+    const { ProvisionedThroughput: own, ...rest } = { ...index };
+    const isOwn = own !== undefined && JSON.stringify(own) !== JSON.stringify(previous['ProvisionedThroughput']);
+    return units === undefined ? rest : { ...rest, ProvisionedThroughput: isOwn ? own : units };
+  });
+  return { ...next, GlobalSecondaryIndexes };
 }
 
 export function withIndexes(request: TableRequest, drafts: readonly IndexDraft[]): TableRequest {

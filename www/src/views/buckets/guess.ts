@@ -14,7 +14,10 @@ import {
 /** The keys and indexes of the table that was exported. An import cannot make local indexes. */
 export function likeTable(table: TableDescription): TableRequest {
   const { KeySchema, AttributeDefinitions } = table;
-  const indexes = indexDraftsOf(table as unknown as TableRequest).filter(({ isLocal }) => !isLocal);
+  // A description has fields that a request must not have.
+  const indexes = indexDraftsOf(table as unknown as TableRequest).flatMap(({ source, ...draft }) =>
+    draft.isLocal ? [] : [draft],
+  );
   return withIndexes({ ...newRequest(''), KeySchema, AttributeDefinitions }, indexes);
 }
 

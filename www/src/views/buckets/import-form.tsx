@@ -1,11 +1,12 @@
 import { useState } from 'preact/hooks';
 import type { TableDescription } from '../../data/table.js';
-import { nameIn, type TableRequest, typeIn, withKey, withType } from '../../data/table-request.js';
+import type { TableRequest } from '../../data/table-request.js';
 import { Field } from '../../parts/field.js';
+import { RESOURCE_NAME } from '../../parts/inputs.js';
 import { nameFor } from '../../state/backups.js';
 import { route } from '../../state/route.js';
 import { tableNamed } from '../../state/tables.js';
-import { KeyField } from '../table/keys/key-field.js';
+import { TableKeyFields } from '../table/keys/table-key-fields.js';
 import { type FormProps, Submit, useJob } from './form-parts.js';
 import { guessed, likeTable } from './guess.js';
 import { Preview } from './preview.js';
@@ -24,7 +25,6 @@ export function ImportForm({ buckets, onBegun }: FormProps) {
   const [keys, setKeys] = useState<TableRequest>();
   const names = [...new Set(sample?.items.flatMap((item) => Object.keys(item)))];
   const request = { ...(keys ?? (model ? likeTable(model) : guessed(sample?.items ?? []))), TableName: name };
-  const [partition, sort] = [nameIn(request.KeySchema, 'HASH'), nameIn(request.KeySchema, 'RANGE')];
   const job = useJob({ table: name, label: 'Starting an import' }, async (writer) => {
     // Once the table is there, another name would be free. Pressing twice must not import twice.
     setName(name);
@@ -45,25 +45,15 @@ export function ImportForm({ buckets, onBegun }: FormProps) {
       <form onSubmit={job.submit}>
         <SourceFields buckets={buckets} looked={looked} formats={READ} />
         <Field label="New table name">
-          <input value={name} spellcheck={false} autocomplete="off" onInput={(event) => setName(event.currentTarget.value)} />
+          <input
+            {...RESOURCE_NAME}
+            value={name}
+            spellcheck={false}
+            autocomplete="off"
+            onInput={(event) => setName(event.currentTarget.value)}
+          />
         </Field>
-        <KeyField
-          label="Partition key"
-          name={partition}
-          type={typeIn(request, partition)}
-          known={names}
-          onName={(next) => setKeys(withKey(request, next, sort))}
-          onType={(type) => setKeys(withType(request, partition, type))}
-        />
-        <KeyField
-          label="Sort key"
-          hint="Optional"
-          name={sort}
-          type={typeIn(request, sort)}
-          known={names}
-          onName={(next) => setKeys(withKey(request, partition, next))}
-          onType={(type) => setKeys(withType(request, sort, type))}
-        />
+        <TableKeyFields request={request} known={names} onChange={setKeys} />
         <Submit job={job} isReady={name !== '' && (objects?.count ?? 0) > 0}>
           Import into {name || 'a new table'}
         </Submit>

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import { formatJson } from '../../backend/json.js';
 import { linesOf, namedBy } from '../../data/lines.js';
 import { parseObject } from '../../data/plain-json.js';
-import { newRequest, type TableRequest } from '../../data/table-request.js';
+import { newRequest, type TableRequest, withIndexCapacity } from '../../data/table-request.js';
 import { Field } from '../../parts/field.js';
 import { useAction } from '../../state/action.js';
 import { sentenceOf } from '../../state/notices.js';
@@ -25,7 +25,8 @@ export function Create() {
   const [problems, setProblems] = useState<Problems>({});
   const action = useAction('inline');
 
-  const fillIn = (next: TableRequest) => {
+  const fillIn = (filled: TableRequest) => {
+    const next = withIndexCapacity(filled, request);
     setRequest(next);
     setText(written(next));
     setProblems({});
@@ -83,7 +84,7 @@ export function Create() {
 /** The request as a person would write it: what is small stands on one line. */
 function written(request: TableRequest): string {
   return formatJson(request, 2).replace(
-    /\{\s+([^{}[\]]+?)\s+\}/g,
+    /\{\n\s*([^{}[\]]+?)\n\s*\}/g,
     (_, members: string) => `{ ${members.replace(/\n\s*/g, ' ')} }`,
   );
 }

@@ -1,17 +1,10 @@
-import {
-  CAPACITY_MODES,
-  nameIn,
-  STREAM_VIEWS,
-  type TableRequest,
-  typeIn,
-  withKey,
-  withType,
-} from '../../data/table-request.js';
+import { CAPACITY_MODES, STREAM_VIEWS, type TableRequest } from '../../data/table-request.js';
 import { Field } from '../../parts/field.js';
+import { CountInput, RESOURCE_NAME } from '../../parts/inputs.js';
 import { Problem } from '../../parts/problem.js';
 import { Segments } from '../../parts/segments.js';
 import { supports } from '../../state/target.js';
-import { KeyField } from '../table/keys/key-field.js';
+import { TableKeyFields } from '../table/keys/table-key-fields.js';
 import type { Problems } from './create.js';
 import { Indexes } from './indexes.js';
 
@@ -27,8 +20,6 @@ interface FormProps {
 
 /** The parts of a CreateTable request that most tables need. */
 export function Form({ request, expiry, problems, isMaking, onChange, onExpiry, onMake }: FormProps) {
-  const partition = nameIn(request.KeySchema, 'HASH');
-  const sort = nameIn(request.KeySchema, 'RANGE');
   const make = (event: SubmitEvent) => {
     event.preventDefault();
     onMake();
@@ -39,29 +30,14 @@ export function Form({ request, expiry, problems, isMaking, onChange, onExpiry, 
       <h1>Create table</h1>
       <Field label="Table name" problem={problems.name}>
         <input
+          {...RESOURCE_NAME}
           value={String(request.TableName ?? '')}
           spellcheck={false}
           aria-invalid={problems.name !== undefined}
           onInput={(event) => onChange({ ...request, TableName: event.currentTarget.value })}
         />
       </Field>
-      <KeyField
-        label="Partition key"
-        hint="Every GetItem and Query needs its value"
-        problem={problems.key}
-        name={partition}
-        type={typeIn(request, partition)}
-        onName={(name) => onChange(withKey(request, name, sort))}
-        onType={(type) => onChange(withType(request, partition, type))}
-      />
-      <KeyField
-        label="Sort key"
-        hint="Optional. Orders items within a partition key"
-        name={sort}
-        type={typeIn(request, sort)}
-        onName={(name) => onChange(withKey(request, partition, name))}
-        onType={(type) => onChange(withType(request, sort, type))}
-      />
+      <TableKeyFields request={request} problem={problems.key} onChange={onChange} />
       <Indexes request={request} problem={problems.indexes} onChange={onChange} />
       <Billing request={request} problem={problems.billing} onChange={onChange} />
       {supports('streams') && (
@@ -115,12 +91,9 @@ function Billing({ request, problem, onChange }: Pick<FormProps, 'request' | 'on
         <div class="units">
           {(['ReadCapacityUnits', 'WriteCapacityUnits'] as const).map((name) => (
             <Field key={name} label={name === 'ReadCapacityUnits' ? 'Read capacity (RCU)' : 'Write capacity (WCU)'}>
-              <input
-                type="number"
+              <CountInput
                 value={given[name]}
-                onInput={(event) =>
-                  onChange({ ...request, ProvisionedThroughput: { ...given, [name]: event.currentTarget.valueAsNumber || 0 } })
-                }
+                onInput={(count) => onChange({ ...request, ProvisionedThroughput: { ...given, [name]: count } })}
               />
             </Field>
           ))}

@@ -45,7 +45,7 @@ export function Indexes({ request, problem, onChange }: IndexesProps) {
             draft={draft}
             typeOf={(name) => typeIn(request, name)}
             onChange={(next) => onChange(withIndexes(request, drafts.with(n, next)))}
-            onType={(name, type) => onChange(withType(request, name, type))}
+            onKey={(next, name, type) => onChange(withType(withIndexes(request, drafts.with(n, next)), name, type))}
           />
         </div>
       ))}

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { TableDescription } from '../../../data/table.js';
 import { Field } from '../../../parts/field.js';
+import { RESOURCE_NAME } from '../../../parts/inputs.js';
 import { useAction } from '../../../state/action.js';
 import { createBackup } from '../../../state/backups.js';
 import { address } from '../../../state/route.js';
@@ -52,6 +53,7 @@ function NewBackup({ table, onDone }: { table: string; onDone: () => Promise<voi
     <form class="new-backup" onSubmit={(event) => void make(event)}>
       <Field label="Backup name" problem={problem}>
         <input
+          {...RESOURCE_NAME}
           value={name}
           placeholder="before-import"
           spellcheck={false}

@@ -3,6 +3,7 @@ import type { Document } from '../../../backend/backend.js';
 import type { TableDescription } from '../../../data/table.js';
 import { amount, dateAndTime } from '../../../data/words.js';
 import { Field } from '../../../parts/field.js';
+import { CountInput } from '../../../parts/inputs.js';
 import { useAction } from '../../../state/action.js';
 import { backend } from '../../../state/connection.js';
 import { sentenceOf } from '../../../state/notices.js';
@@ -93,12 +94,7 @@ export function Recovery({ table: description }: { table: TableDescription }) {
           }}
         >
           <Field label="Recovery period (days)" problem={problem}>
-            <input
-              type="number"
-              value={days}
-              aria-invalid={problem !== undefined}
-              onInput={(event) => setWritten(event.currentTarget.valueAsNumber || 0)}
-            />
+            <CountInput value={days} max={MOST_DAYS} onInput={setWritten} />
           </Field>
           {isOn ? (
             <>

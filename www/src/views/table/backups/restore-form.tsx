@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import { timeOfDay } from '../../../data/words.js';
 import { Field } from '../../../parts/field.js';
+import { RESOURCE_NAME } from '../../../parts/inputs.js';
 import { useAction } from '../../../state/action.js';
 import { nameFor, restore, type Source } from '../../../state/backups.js';
 import { backend } from '../../../state/connection.js';
@@ -39,6 +40,7 @@ export function RestoreForm({ table, source, words, restorable, onDone }: Restor
       <Field label="New table name" problem={problem}>
         <input
           autofocus={onDone !== undefined}
+          {...RESOURCE_NAME}
           value={name}
           spellcheck={false}
           autocomplete="off"

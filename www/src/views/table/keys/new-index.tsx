@@ -29,8 +29,13 @@ export function NewIndex({ table, sample, wish }: NewIndexProps) {
   const vector = written ?? newVectorDraft(sample);
   const [types, setTypes] = useState<Readonly<Record<string, KeyType>>>({});
   const action = useAction('inline');
-  const typeOf = (name: string): KeyType =>
-    (Object.hasOwn(types, name) ? types[name] : undefined) ?? knownType(table, sample, name);
+  const typeOf = (name: string) =>
+    ([draft.partition, draft.sort].includes(name) && Object.hasOwn(types, name) ? types[name] : undefined) ??
+    knownType(table, sample, name);
+  const setKey = (next: IndexDraft, name: string, type: KeyType) => {
+    setDraft(next);
+    setTypes({ ...types, [name]: type });
+  };
   const choose = (next: keyof typeof KINDS) => {
     setKind(next);
     setVector(undefined);
@@ -39,7 +44,9 @@ export function NewIndex({ table, sample, wish }: NewIndexProps) {
     event.preventDefault();
     const name = kind === 'keys' ? draft.name : vector.IndexName;
     await action.run({ table: table.TableName, label: `Creating the index ${name}` }, async (writer) => {
-      await (kind === 'keys' ? addIndex(writer, table, draft, typeOf) : addVectorIndex(writer, table, vector));
+      await (kind === 'keys'
+        ? addIndex(writer, table, draft, (key) => typeOf(key) ?? 'S')
+        : addVectorIndex(writer, table, vector));
       // The next index may be written already.
       setDraft((now) => (now === draft ? draftFor(undefined) : now));
       return { text: `Created the index ${name}`, isQuiet: true };
@@ -57,13 +64,7 @@ export function NewIndex({ table, sample, wish }: NewIndexProps) {
       </header>
       <div class="parts">
         {kind === 'keys' ? (
-          <IndexFields
-            draft={draft}
-            typeOf={typeOf}
-            known={[...sample.keys()]}
-            onChange={setDraft}
-            onType={(name, type) => setTypes({ ...types, [name]: type })}
-          />
+          <IndexFields draft={draft} typeOf={typeOf} known={[...sample.keys()]} onChange={setDraft} onKey={setKey} />
         ) : (
           <VectorFields draft={vector} known={[...sample.keys()]} onChange={setVector} />
         )}
@@ -84,7 +85,7 @@ function draftFor(wish: Wish | undefined): IndexDraft {
 }
 
 /** The type that an attribute is defined with, or that an item has it in. */
-function knownType(table: TableDescription, sample: Sample, name: string): KeyType {
+function knownType(table: TableDescription, sample: Sample, name: string): KeyType | undefined {
   const seen = Object.keys(sample.get(name) ?? {})[0];
-  return definedType(table, name) ?? (seen === 'N' || seen === 'B' ? seen : 'S');
+  return definedType(table, name) ?? (seen === 'S' || seen === 'N' || seen === 'B' ? seen : undefined);
 }

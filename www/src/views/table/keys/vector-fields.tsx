@@ -1,4 +1,5 @@
 import { Field } from '../../../parts/field.js';
+import { CountInput, RESOURCE_NAME, required } from '../../../parts/inputs.js';
 import type { Sample } from '../sample.js';
 import type { VectorDraft } from './changes.js';
 
@@ -30,10 +31,16 @@ export function VectorFields({ draft, known, onChange }: VectorFieldsProps) {
   return (
     <>
       <Field label="Index name">
-        <input value={draft.IndexName} spellcheck={false} onInput={(event) => set({ IndexName: event.currentTarget.value })} />
+        <input
+          {...RESOURCE_NAME}
+          value={draft.IndexName}
+          spellcheck={false}
+          onInput={(event) => set({ IndexName: event.currentTarget.value })}
+        />
       </Field>
       <Field label="Vector attribute">
         <input
+          {...required('Enter the name of an attribute')}
           value={draft.attribute}
           spellcheck={false}
           list="vector-attributes"
@@ -46,11 +53,7 @@ export function VectorFields({ draft, known, onChange }: VectorFieldsProps) {
         ))}
       </datalist>
       <Field label="Dimensions">
-        <input
-          type="number"
-          value={draft.Dimensions}
-          onInput={(event) => set({ Dimensions: event.currentTarget.valueAsNumber || 0 })}
-        />
+        <CountInput value={draft.Dimensions} onInput={(Dimensions) => set({ Dimensions })} />
       </Field>
       <Field label="Distance function">
         <select value={draft.DistanceFunction} onChange={(event) => set({ DistanceFunction: event.currentTarget.value })}>

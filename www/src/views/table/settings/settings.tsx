@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import type { TableDescription } from '../../../data/table.js';
 import { CAPACITY_MODES } from '../../../data/table-request.js';
 import { Field } from '../../../parts/field.js';
+import { CountInput } from '../../../parts/inputs.js';
 import { Problem } from '../../../parts/problem.js';
 import { Segments } from '../../../parts/segments.js';
 import { useAction } from '../../../state/action.js';
@@ -60,10 +61,10 @@ function Capacity({ table }: { table: TableDescription }) {
       {mode === 'PROVISIONED' && (
         <div class="parts few">
           <Field label="Read capacity (RCU)">
-            <input type="number" value={reads} onInput={(event) => setReads(event.currentTarget.valueAsNumber || 0)} />
+            <CountInput value={reads} onInput={setReads} />
           </Field>
           <Field label="Write capacity (WCU)">
-            <input type="number" value={writes} onInput={(event) => setWrites(event.currentTarget.valueAsNumber || 0)} />
+            <CountInput value={writes} onInput={setWrites} />
           </Field>
         </div>
       )}

@@ -2,6 +2,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { visible } from '../../../data/plain-json.js';
 import { Field } from '../../../parts/field.js';
 import { Icon } from '../../../parts/icon.js';
+import { required } from '../../../parts/inputs.js';
 import { Problem } from '../../../parts/problem.js';
 import { useAction } from '../../../state/action.js';
 import { useLatest } from '../../../state/latest.js';
@@ -66,7 +67,11 @@ export function Tags({ table, arn }: { table: string; arn: string }) {
       {supports('writes') && (
         <div class="parts few">
           <Field label="Key">
-            <input value={added.Key} onInput={(event) => setAdded({ ...added, Key: event.currentTarget.value })} />
+            <input
+              {...required('Enter the key of the tag')}
+              value={added.Key}
+              onInput={(event) => setAdded({ ...added, Key: event.currentTarget.value })}
+            />
           </Field>
           <Field label="Value">
             <input value={added.Value} onInput={(event) => setAdded({ ...added, Value: event.currentTarget.value })} />
