@@ -1,5 +1,5 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
-// `--quick` runs fewer rounds, and `--rounds` a given number; `--only in-process,http,chromium,console,stored,indexeddb,kv,kv-hot-key,browser-quota,large,large-page,restore,restore-latency,directory,followers,slow-storage,
+// `--quick` runs fewer rounds, and `--rounds` a given number; `--only in-process,http,chromium,console,stored,indexeddb,kv,kv-memory,kv-callers,kv-hot-key,browser-quota,large,large-page,restore,restore-latency,directory,followers,slow-storage,
 // capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,repeat-visit,pytest,vectors,tables,files,edge,edge-calls,edge-concurrent,wakes,front-worker,billed-rows,beyond-cache,spread,full-shard,idle-tables,catch-up,tenants,archive,archive-list,soak,supabase`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--baseline` adds another build of the package as a subject: `released` for the previous release, or a directory.
@@ -74,7 +74,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,baseline,chromium,console,stored,indexeddb,kv,kv-hot-key,browser-quota,idle-tables,catch-up,tenants,archive,archive-list,large,large-page,restore,restore-latency,directory,followers,slow-storage,shared,postgres,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,download,start-up,first,first-paint,repeat-visit,pytest,edge-calls,edge-concurrent,wakes,front-worker,billed-rows,beyond-cache,edge,spread,http';
+  'in-process,baseline,chromium,console,stored,indexeddb,kv,kv-memory,kv-callers,kv-hot-key,browser-quota,idle-tables,catch-up,tenants,archive,archive-list,large,large-page,restore,restore-latency,directory,followers,slow-storage,shared,postgres,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,download,start-up,first,first-paint,repeat-visit,pytest,edge-calls,edge-concurrent,wakes,front-worker,billed-rows,beyond-cache,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -120,6 +120,9 @@ if (sections.has('console')) await inConsole();
 if (sections.has('stored')) await measureStored({ rounds, count, baseline });
 if (sections.has('indexeddb')) await measureIndexedDb({ rounds, count });
 if (sections.has('kv')) await (await import('./kv/section.mjs')).measureKv({ rounds });
+if (sections.has('kv-memory'))
+  await (await import('./kv/memory.mjs')).measureKvMemory({ rounds, workloads: options.workloads?.split(',') });
+if (sections.has('kv-callers')) await (await import('./kv/section.mjs')).measureKvCallers({ rounds });
 if (sections.has('kv-hot-key')) await (await import('./kv/section.mjs')).measureKvHotKey({ rounds });
 if (sections.has('browser-quota')) await measureBrowserQuota({ isQuick: options.quick });
 if (sections.has('idle-tables')) await measureIdleTables({ rounds: options.quick ? 3 : 7 });

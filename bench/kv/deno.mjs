@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { DenoKvStorage } from 'snowglobe';
 import { openKv } from 'snowglobe/kv';
-import { collect, kvStore, measureHotKey, measureStores, moved } from './workload.mjs';
+import { collect, kvStore, measureCallers, measureHotKey, measureStores, moved } from './workload.mjs';
 
 const [folder, rounds, workload] = Deno.args;
 const [kv, shared] = [await Deno.openKv(`${folder}/plain.kv`), await Deno.openKv(`${folder}/shared.kv`)];
@@ -36,7 +36,7 @@ const stores = {
   'snowglobe/kv in a directory': kvStore(openKv({ storage: { directory: `${folder}/in-deno`, followers: false } })),
   'snowglobe/kv on Deno KV': kvStore(openKv({ storage: new DenoKvStorage(shared) })),
 };
-const measure = workload === 'hot-key' ? measureHotKey : measureStores;
+const measure = { calls: measureStores, 'hot-key': measureHotKey, callers: measureCallers }[workload];
 console.log(JSON.stringify(await measure(stores, Number(rounds))));
 for (const store of Object.values(stores)) await store.close();
 shared.close();

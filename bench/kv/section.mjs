@@ -1,4 +1,4 @@
-// `snowglobe/kv` in Node, beside the document client and `@keyv/sqlite`, and in Deno, beside Deno KV. All of them flush every write.
+// `snowglobe/kv` in Node, beside the document client, SQLite and classic-level, and in Deno, beside Deno KV. All of them flush every write.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -9,8 +9,9 @@ import { fileURLToPath } from 'node:url';
 import { Snowglobe } from 'snowglobe';
 import { kvTable, openKv } from 'snowglobe/kv';
 import { printComparison, printTarget, ratio } from '../report.mjs';
+import { nodeSqliteStore } from './sqlite.mjs';
 import { measureValues } from './values.mjs';
-import { collect, HOT_KEY, KEYS, kvStore, measureStores, OPERATIONS } from './workload.mjs';
+import { CALLERS, collect, HOT_KEY, KEYS, kvStore, measureCallers, measureStores, OPERATIONS } from './workload.mjs';
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const target = (limit) => ({ subject: 'snowglobe/kv', limit });
@@ -49,6 +50,17 @@ async function sqliteStore(path) {
     set: (id, value) => keyv.set(id, value),
     list: () => collect(keyv.iterator()),
     close: () => keyv.disconnect(),
+  };
+}
+
+async function levelStore(directory) {
+  const { ClassicLevel } = await import('classic-level');
+  const db = new ClassicLevel(directory, { valueEncoding: 'json' });
+  await db.open();
+  return {
+    get: (id) => db.get(`users/${id}`),
+    set: (id, value) => db.put(`users/${id}`, value, { sync: true }),
+    close: () => db.close(),
   };
 }
 
@@ -102,6 +114,29 @@ export async function measureKvHotKey({ rounds }) {
     const results = await measureDeno(folder, rounds, 'hot-key').catch(skip('Deno'));
     if (results) printComparison('One key in Deno', results, [HOT_KEY], 'Deno KV');
   } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+export async function measureKvCallers({ rounds }) {
+  const folder = mkdtempSync(join(tmpdir(), 'snowglobe-bench-'));
+  const level = await levelStore(join(folder, 'level')).catch(skip('classic-level'));
+  const stores = {
+    'snowglobe/kv': kvStore(openKv({ storage: { directory: join(folder, 'kv') } })),
+    'node:sqlite': nodeSqliteStore(join(folder, 'kv.sqlite')),
+    ...(level && { 'classic-level': level }),
+  };
+  try {
+    const results = await measureCallers(stores, rounds);
+    printComparison('Independent callers', results, [CALLERS], 'node:sqlite', { [CALLERS]: target(0.5) });
+    if (level) {
+      const times = results['snowglobe/kv'][CALLERS].median / results['classic-level'][CALLERS].median;
+      printTarget(times <= 0.8, `${CALLERS}: ${ratio(times)} classic-level, target 0.8×`);
+    }
+    const inDeno = await measureDeno(folder, rounds, 'callers').catch(skip('Deno'));
+    if (inDeno) printComparison('Independent callers in Deno', inDeno, [CALLERS], 'Deno KV');
+  } finally {
+    for (const store of Object.values(stores)) await store.close();
     rmSync(folder, { recursive: true });
   }
 }

@@ -1,0 +1,98 @@
+// The section `kv-memory`: the CPU time of `snowglobe/kv` in memory, beside `node:sqlite` with JSON.
+
+import assert from 'node:assert/strict';
+import { openKv } from 'snowglobe/kv';
+import { duration, printTable, printTarget, ratio } from '../report.mjs';
+import { measure } from '../rounds.mjs';
+import { nodeSqliteStore } from './sqlite.mjs';
+import { kvStore, user } from './workload.mjs';
+
+const [OWN, PEER] = ['snowglobe/kv', 'node:sqlite'];
+const KEYS = 5_000;
+const WARM_UP_ROUNDS = 20;
+const SENTENCE = 'The quick brown fox said "hello", and jumped over the lazy dog.\n';
+const RECORD_BYTES = 80;
+
+const idOf = (n) => String(n).padStart(4, '0');
+const BUSY_IDS = Array.from({ length: 100 }, (_, n) => idOf(n));
+const busyId = (n) => BUSY_IDS[n % BUSY_IDS.length];
+const record = (_, id) => ({ id, name: `User ${id}`, isActive: true, roles: ['reader'], score: id / 8 });
+
+async function leaveList(store) {
+  let left = 20;
+  for await (const _ of store.entries()) if (--left === 0) return;
+  assert.fail('the list is too short');
+}
+
+/** By title: the call, the length of its bursts, and the highest ratio to the peer. */
+const SMALL = {
+  set: [(store, n) => store.set(busyId(n), user(n)), 500, 2.5],
+  increment: [(store) => store.increment(), 500, 4],
+  update: [(store, n) => store.update(busyId(n)), 500, 3.7],
+  get: [(store, n) => store.get(busyId(n)), 500, 1.9],
+  'transaction on two keys': [(store, n) => store.transaction(busyId(n), busyId(n + 1)), 250, 6.7],
+  'leave a list of 5,000 after 20': [leaveList, 20, 3],
+};
+
+/** The same for values of one size. Bytes take that size in the peer's Base64. Each write differs, or SQLite would skip its pages. */
+function rowsOfSize(label, size, limits = []) {
+  const burst = Math.ceil(1e6 / size);
+  const records = Array.from({ length: size / RECORD_BYTES }, record);
+  // One character beyond Latin-1, as most prose has, makes V8 use two bytes for each.
+  const texts = ['a', 'b'].map((mark) =>
+    Buffer.alloc(size, mark + SENTENCE)
+      .fill('’', 0, 3)
+      .toString(),
+  );
+  const bytes = Uint8Array.from({ length: size * 0.74 }, (_, at) => at * 31);
+  return {
+    [`set ${label} of records`]: [(store, n) => store.set('x', { n: 10 ** (n % 2), records }), burst, limits[0]],
+    [`set ${label} of text`]: [(store, n) => store.set('text', texts[n % 2]), burst, limits[1]],
+    [`set ${label} of bytes in an object`]: [(store, n) => store.setBytes('x', { n: 10 ** (n % 2), bytes }), burst, limits[2]],
+    [`get ${label} of text`]: [(store) => store.get('text'), burst, limits[3]],
+  };
+}
+
+function cpuMs() {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1e3;
+}
+
+function measureRows(stores, rows, rounds, warmUp) {
+  const byTitle = (convert) => Object.fromEntries(Object.entries(rows).map(([title, row]) => [title, convert(row)]));
+  const subjects = Object.entries(stores).map(([name, store]) => ({
+    name,
+    operations: byTitle(([call]) => call.bind(undefined, store)),
+  }));
+  return measure(subjects, Object.keys(rows), { rounds: warmUp + rounds, warmUp, burst: byTitle((row) => row[1]), now: cpuMs });
+}
+
+/** @param workloads those of `small`, `100kb`, `1mb` and `4mb` to run, or all */
+export async function measureKvMemory({ rounds, workloads }) {
+  const stores = { [OWN]: kvStore(openKv({ storage: 'memory' })), [PEER]: nodeSqliteStore(':memory:') };
+  for (const store of Object.values(stores)) {
+    for (let n = 0; n < KEYS; n++) await store.set(idOf(n), user(n));
+    assert.deepEqual(await store.get(idOf(7)), user(7));
+  }
+  const groups = {
+    small: [() => SMALL, rounds, WARM_UP_ROUNDS],
+    '100kb': [() => rowsOfSize('100 KB', 1e5, [2.8, 0.8, 3, 1]), rounds, 5],
+    '1mb': [() => rowsOfSize('1 MB', 1e6), rounds, 2],
+    '4mb': [() => rowsOfSize('4 MB', 3.9e6), Math.ceil(rounds / 2), 2],
+  };
+  const figures = [];
+  for (const name of workloads ?? Object.keys(groups)) {
+    const [rowsOf, ...plan] = groups[name];
+    const rows = rowsOf();
+    const results = await measureRows(stores, rows, ...plan);
+    for (const [title, [, , limit]] of Object.entries(rows))
+      figures.push({ title, limit, own: results[OWN][title].median, peer: results[PEER][title].median });
+  }
+  for (const store of Object.values(stores)) await store.close();
+  printTable('Key-value store in memory: CPU time', [
+    ['', OWN, PEER],
+    ...figures.map(({ title, own, peer }) => [title, `${duration(own)} (${ratio(own / peer)})`, duration(peer)]),
+  ]);
+  for (const { title, limit, own, peer } of figures)
+    if (limit) printTarget(own / peer <= limit, `${title}: ${ratio(own / peer)} ${PEER}, target ${limit}×`);
+}
