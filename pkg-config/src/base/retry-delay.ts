@@ -1,6 +1,6 @@
 // The wait before a retry that an application awaits. In workerd 1.20260426, no timer fires in a Durable Object's critical section while an
 // earlier one is due outside, and the host resets the object after 30 seconds. See "Critical sections" in docs/internals/durable-objects.md.
-import { delay } from './host-timers.js';
+import { delay, isFake } from './host-timers.js';
 import { isWorkerd } from './workerd.js';
 
 declare const IdentityTransformStream: new () => TransformStream;
@@ -32,9 +32,17 @@ async function isInCriticalSection(): Promise<boolean> {
 /** workerd 1.20261208 has a timer queue for each section. That cannot be probed, so another of its additions stands for it. */
 const mayBlockTimers = async (): Promise<boolean> => !('bufferedAmount' in WebSocket.prototype) && isInCriticalSection();
 
+/** About those of a read and a write in memory. */
+const MICROTASKS_PER_MS = 32;
+
+/** Fake timers may never fire. Without any wait, retries would stay in step, and only one would succeed in each round. */
+async function yieldFor(ms: number): Promise<void> {
+  for (let left = ms * MICROTASKS_PER_MS; left > 0; left -= 1) await undefined;
+}
+
 /** Waits for `ms`, unless a timer might never fire. Returns whether it has waited. */
 export async function retryDelay(ms: number): Promise<boolean> {
   const hasTimers = !isWorkerd || !(await mayBlockTimers().catch(() => false));
-  if (hasTimers) await delay(ms);
+  if (hasTimers) await (isFake ? yieldFor(ms) : delay(ms));
   return hasTimers;
 }
