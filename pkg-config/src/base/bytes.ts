@@ -20,8 +20,9 @@ export function joined(chunks: readonly Uint8Array[]): Uint8Array {
 /** A call with too many arguments overflows the stack. */
 const ARGUMENTS_MAX = 4_096;
 
-/** Deno 2.1 lacks `toBase64()`, and a library would add 8 KB to a front Worker. */
+/** Deno 2.1 lacks `toBase64()` and `fromBase64()`, and a library would add 8 KB to a front Worker. */
 export function base64(bytes: Uint8Array): string {
+  if (bytes.toBase64) return bytes.toBase64();
   let text = '';
   for (let at = 0; at < bytes.length; at += ARGUMENTS_MAX) {
     text += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + ARGUMENTS_MAX));
@@ -30,6 +31,11 @@ export function base64(bytes: Uint8Array): string {
 }
 
 export function decodeBase64(text: string): Uint8Array {
+  try {
+    if (Uint8Array.fromBase64) return Uint8Array.fromBase64(text);
+  } catch {
+    // Invalid text gets the error of `atob()` on every host.
+  }
   const characters = atob(text);
   const bytes = new Uint8Array(characters.length);
   for (let at = 0; at < bytes.length; at += 1) bytes[at] = characters.charCodeAt(at);
