@@ -181,6 +181,22 @@ test('for Keyv and unstorage, a key that cannot be stored is absent', async (t) 
   assert.deepEqual(await cache.get(['%'.repeat(400), '\0']), [undefined, 1]);
 });
 
+test('unstorage stores the bytes of a buffer or a view', async (t) => {
+  const storage = createStorage({ driver: unstorageDriver((await memoryKv(t)).kv) });
+  const buffer = await new Response('abcd').arrayBuffer();
+  for (const [value, text] of [
+    [buffer, 'abcd'],
+    [new ArrayBuffer(0), ''],
+    [new DataView(buffer, 1, 2), 'bc'],
+    [new Uint16Array(buffer, 2), 'cd'],
+  ]) {
+    await storage.setItemRaw('raw', value);
+    assert.deepEqual(await storage.getItemRaw('raw'), new TextEncoder().encode(text));
+  }
+  await storage.setItemRaw('raw', { a: 1 });
+  assert.deepEqual(await storage.getItemRaw('raw'), { a: 1 });
+});
+
 test('clear() removes earlier writes, and spares a write that follows its listing', async (t) => {
   const store = keyvStore((await memoryKv(t)).kv);
   await Promise.all([store.set('a', 1), store.set('b', 1), store.clear(), store.set('a', 2)]);

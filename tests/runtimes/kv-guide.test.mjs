@@ -1,16 +1,20 @@
-// The link shortener of docs/guide/kv.md with the packed package, in Node, Chromium and workerd.
+// The link shortener and the chat of docs/guide/kv.md with the packed package, in Node, Chromium and workerd.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { EventEmitter, on } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { openKv } from 'snowglobe/kv';
 import { inEachBrowser, serveSite } from '../support/browsers.mjs';
 import { launchLightChromium } from '../support/chromium.mjs';
 import { cloudflareProject } from '../support/cloudflare-project.mjs';
 import { openTable } from '../support/console-panel.mjs';
 import { blocksOf, filesOf, firstSection, page } from '../support/manual.mjs';
 import { cli } from '../support/package.mjs';
+import { scaled } from '../support/scale.mjs';
 import { assertOnlyCore } from '../support/web-guide.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
 import { Miniflare } from './miniflare.mjs';
@@ -86,18 +90,22 @@ test('a renamed link keeps its expiry', async () => {
   assert.equal(await app.shell('node --require ./clock.cjs expiry.mjs', { NOW: Date.now() }), '20000 undefined\n');
 });
 
-test('the Worker saves a link, and redirects to it', async (t) => {
+async function startWorker(t, main) {
   const config = JSON.parse(files['wrangler.json']);
   const [{ name, class_name: className }] = config.durable_objects.bindings;
   assert.deepEqual(config.migrations[0].new_sqlite_classes, [className]);
   const miniflare = new Miniflare({
-    modules: await bundleWorker(join(app.project, config.main), app.project),
+    modules: await bundleWorker(join(app.project, main ?? config.main), app.project),
     compatibilityDate: config.compatibility_date,
     cf: false,
     durableObjects: { [name]: { className, useSQLite: true } },
   });
   t.after(() => miniflare.dispose());
+  return miniflare;
+}
 
+test('the Worker saves a link, and redirects to it', async (t) => {
+  const miniflare = await startWorker(t);
   const [{ command, output }] = stepsOf(blocks.find((code) => code.startsWith('$ curl')));
   const [, method, url, body] = /^curl -X (\w+) (\S+) -d (\S+)$/.exec(command);
   const send = (init) => miniflare.dispatchFetch(url, { redirect: 'manual', ...init });
@@ -105,6 +113,32 @@ test('the Worker saves a link, and redirects to it', async (t) => {
   assert.equal(await (await send({ method, body })).text(), output.trimEnd());
   const { status, headers } = await send();
   assert.deepEqual([status, headers.get('Location')], [302, body]);
+});
+
+test("a page follows a user's chats, whose messages are large, until one call deletes the user", async (t) => {
+  const { 'chat-worker.mjs': worker, 'chats.mjs': chats } = filesOf(await page('guide/kv'));
+  await app.write({ 'chat-worker.mjs': worker, 'chats.mjs': chats });
+  const miniflare = await startWorker(t, 'chat-worker.mjs');
+  const { followChats } = await import(pathToFileURL(join(app.project, 'chats.mjs')));
+  const url = await miniflare.ready;
+  const events = new EventEmitter();
+  const lists = on(events, 'list');
+  t.after(followChats(new URL('ada', url), (entries) => events.emit('list', entries)));
+  async function until(isExpected) {
+    for (;;) if (isExpected(...(await lists.next()).value)) return;
+  }
+  const send = async (method, path, body) => assert.equal((await fetch(new URL(path, url), { method, body })).status, 204);
+
+  await send('POST', 'adam/1', 'kept');
+  for (let n = 0; n < scaled(3, 100); n++) {
+    await send('POST', `ada/${n % 2}`, `${n}:`.padEnd((1 + (n % 3)) * 1e6, 'result '));
+    await until((entries) => entries.some(({ value }) => value.preview.startsWith(`${n}:`) && value.at instanceof Date));
+  }
+  await send('DELETE', 'ada');
+  await until(({ length }) => length === 0);
+  const kv = openKv(await miniflare.getDurableObjectNamespace('KV_OBJECT'));
+  const keys = await Array.fromAsync(kv.scan(), ({ key }) => key);
+  assert.deepEqual(keys, ['adam/chats/1', 'adam/counts/1', 'adam/messages/1/000001']);
 });
 
 inEachBrowser('the link shortener', (browser) => {

@@ -155,6 +155,18 @@ describe('workerd', () => {
     assert.match(await send('a/MISSING', { method: 'watch' }), /^TypeError.*binding/);
   });
 
+  test('clearing 1,500 keys takes at most 20 RPCs, which transfer no value, and a list takes one for each megabyte', async () => {
+    const { listing, clearing, left } = await send('requests/clear/ada');
+    assert.deepEqual([listing.rpcs, left], [3, []]);
+    assert.ok(clearing.rpcs <= 20 && clearing.bytes < 1_500 * 300, JSON.stringify(clearing));
+    assert.ok(listing.bytes > 1_500 * 2_000, JSON.stringify(listing));
+  });
+
+  test('a clear() whose request has ended deletes no key of a later one', async () => {
+    await assert.rejects(send('requests/terminateClear/ended'), /process\.exit/);
+    assert.equal(await send('requests/outliveClear/ended'), 1);
+  });
+
   test('errors name the binding within env, and a missing table', async () => {
     assert.match(await send('requests/whole'), /^TypeError.*openKv\(env\.KV\)/);
     assert.match(await send('requests/table'), /^ResourceNotFoundException.*'Mine'.*template/);
@@ -286,7 +298,7 @@ test('Chromium: tabs pass the model on core, watch each other, and keep their va
     tabs.push(await open());
   }
   const clients = [0, 1].map((at) => (call) => send(tabs[at], call));
-  await runModel(clients, ROUNDS, { failOver, failovers: scaled(2, 10) });
+  await runModel(clients, ROUNDS, { failOver, failovers: scaled(2, 10), hasLiveQueries: true });
   const nested = tabs[1].evaluate(async () => {
     const [{ openKv }, { nestedCalls }] = await Promise.all([
       import('/dist/entries/kv-browser.js'),

@@ -3,8 +3,16 @@ import { DatabaseClosedError, Snowglobe } from 'snowglobe/core';
 import { openOnHost } from '../integrations/kv/kv.js';
 import type { Kv, KvOptions } from '../integrations/kv/types.js';
 
-export { betterAuthStorage, KvConflictError, keyvStore, kvTable, unstorageDriver } from '../integrations/kv/kv.js';
+export {
+  betterAuthStorage,
+  KvConflictError,
+  keyvStore,
+  kvEntries,
+  kvQuery,
+  kvTable,
+  unstorageDriver,
+} from '../integrations/kv/kv.js';
 
-export function openKv(source?: unknown, options?: KvOptions): Kv {
+export function openKv(source?: unknown, options?: KvOptions): Kv & AsyncDisposable {
   return openOnHost(source, options, { Snowglobe }, DatabaseClosedError);
 }

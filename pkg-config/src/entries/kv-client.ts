@@ -2,10 +2,18 @@
 import { borrow, DatabaseClosedError, openStore } from '../integrations/kv/kv.js';
 import type { ClientSource, Kv, KvOptions } from '../integrations/kv/types.js';
 
-export { betterAuthStorage, KvConflictError, keyvStore, kvTable, unstorageDriver } from '../integrations/kv/kv.js';
-export type { Kv, KvEntry, KvTransaction } from '../integrations/kv/types.js';
+export {
+  betterAuthStorage,
+  KvConflictError,
+  keyvStore,
+  kvEntries,
+  kvQuery,
+  kvTable,
+  unstorageDriver,
+} from '../integrations/kv/kv.js';
+export type { Kv, KvEntry, KvQuery, KvTransaction } from '../integrations/kv/types.js';
 
 /** Returns a key-value store on a database that has the table `kvTable`. Opening errors reject its calls. */
-export function openKv(source: ClientSource, options?: KvOptions): Kv {
+export function openKv(source: ClientSource, options?: KvOptions): Kv & AsyncDisposable {
   return openStore(source, options, borrow, DatabaseClosedError);
 }

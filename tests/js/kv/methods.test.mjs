@@ -167,6 +167,19 @@ test('a directory keeps the writes that precede close()', async () => {
   await db.close();
 });
 
+test('await using closes a store, after its calls', async () => {
+  const storage = new MemoryStorage();
+  let closed;
+  {
+    await using kv = openKv({ storage });
+    closed = kv;
+    kv.update('a', () => 1);
+  }
+  await assert.rejects(closed.get('a'), DatabaseClosedError);
+  await using reopened = openKv({ storage });
+  assert.equal(await reopened.get('a'), 1);
+});
+
 test("the caller's database needs the table, and stays open", async () => {
   const db = Snowglobe.lazy({ storage: 'memory' });
   const kv = client.openKv(db);
@@ -257,7 +270,13 @@ test('the client entry has the same exports, and no engine', async (t) => {
   assert.equal(/\.wasm|WebAssembly|import\(/.exec(text)?.[0], undefined);
   const bytes = brotliCompressSync(text).length;
   printSize(t, 'kv/client, Brotli', bytes);
-  assert.ok(bytes <= 11 * 1_024, `${bytes} bytes`);
+  assert.ok(bytes <= 14 * 1_024, `${bytes} bytes`);
+});
+
+test('a page that only decodes a live query gets neither the engine nor the store', async () => {
+  const stdin = { contents: "export { kvEntries, kvQuery } from 'snowglobe/kv/client'", resolveDir: import.meta.dirname };
+  const { outputFiles } = await build({ stdin, bundle: true, format: 'esm', write: false, tsconfigRaw: {} });
+  assert.equal(/\.wasm|WebAssembly|transactWrite/.exec(outputFiles[0].text)?.[0], undefined);
 });
 
 test('a Temporal value is rejected with a way to store it', async () => {

@@ -16,6 +16,7 @@ const HOUR_MS = 3_600_000;
 // UTF-8 and UTF-16 order the last two differently.
 const KEYS = ['a', 'a:b', '/a/b', 'https://a/b', 'g/', 'g/a', 'g/a/b', 'g/\uffff', 'g/😀'];
 const METHODS = ['get', 'set', 'set', 'set', 'delete', 'take', 'increment', 'increment', 'increment', 'update', 'update'];
+const CLEARED = ['g/', 'g/a/', '/a/', 'https://'];
 /** The result of a call whose caller was killed. It may have taken effect. */
 export const UNKNOWN = 'unknown outcome';
 const realNow = () => performance.timeOrigin + performance.now();
@@ -42,6 +43,7 @@ function apply(entry, { method, value, options: { ttlMs, ifVersion, by } = {}, r
   if (method === 'get' || method === 'take') return [entry?.value ?? null, method === 'get' ? entry : undefined];
   if (method === 'set') return holds ? [String(result), { value, expiry, version: result, isNew: true }] : [null, entry];
   if (method === 'delete') return holds ? [entry !== undefined, undefined] : [false, entry];
+  if (method === 'clear') return [null, undefined];
   if (method === 'update') {
     const next = Array.isArray(entry?.value) ? [...entry.value, value] : [value];
     return [next, { value: next, expiry: expiry ?? entry?.expiry, isNew: true }];
@@ -115,6 +117,12 @@ function planCalls(random, key, history) {
   return Array.from({ length: 1 + random.below(5) }, () => randomCall(random, key, history.get(key), method));
 }
 
+/** May replace one of the calls on a key. On that key, `clear()` is a delete without a result. */
+function planClear({ pick, below }, key, calls) {
+  const prefix = pick(CLEARED);
+  if (key.startsWith(prefix)) calls[below(calls.length)] = { method: 'clear', key, value: prefix };
+}
+
 function planTransactions(random, keys, history, entries) {
   const several = (least, create) => Array.from({ length: least + random.below(3) }, create);
   const planned = several(1, () => randomTransaction(random, keys, HOUR_MS));
@@ -133,7 +141,7 @@ function planTransactions(random, keys, history, entries) {
   return planned;
 }
 
-async function checkListings({ pick }, send, entries, label) {
+async function checkListings({ pick }, send, entries, label, hasLiveQueries) {
   const order = (a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b));
   const sorted = (rows) => rows.sort(([a], [b]) => order(a, b));
   const under = (prefix) =>
@@ -146,6 +154,8 @@ async function checkListings({ pick }, send, entries, label) {
   const rows = under(key).filter(([other]) => after === undefined || order(other, after) === (reverse ? -1 : 1));
   const expected = (reverse ? rows.reverse() : rows).slice(0, limit);
   assert.deepEqual(await send({ method: 'list', key, options: { after, reverse, limit } }), expected, label);
+  if (hasLiveQueries && after === undefined)
+    assert.deepEqual(await send({ method: 'watchList', key, options: { reverse, limit } }), expected, label);
 }
 
 /**
@@ -155,13 +165,14 @@ async function checkListings({ pick }, send, entries, label) {
  * @param failOver ends the database's owner during the rounds that it gets, and resolves when all clients work again
  * @param mayOvertake set if calls that wait for a transaction's lock keep no order
  * @param reordersReads set if the client keeps no order among requests, so that consecutive reads of a key have none
+ * @param hasLiveQueries set if `watchList()` works
  * @param hasLocks set if a commit that meets another one on a key is cancelled
  */
 export async function runModel(clients, rounds, options = {}) {
   const { failOver, failovers = 0, mayOvertake = false, hasLocks = mayOvertake, reordersReads = false } = options;
   const reached = new Set();
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
-    const random = generator(seed);
+    const [random, clears] = [generator(seed), generator(seed + 1e6)];
     const send = (call) => random.pick(clients)({ ...call, aheadMs });
     const entries = new Map();
     const history = new Map(KEYS.map((key) => [key, ['unknown']]));
@@ -169,11 +180,12 @@ export async function runModel(clients, rounds, options = {}) {
       const label = `seed ${seed}, round ${round}`;
       if (random.below(8) === 0) aheadMs += HOUR_MS;
       for (const [key, { expiry }] of entries) if (expiry < aheadMs) entries.delete(key);
-      if (random.below(6) === 0) await checkListings(random, send, entries, label);
+      if (random.below(6) === 0) await checkListings(random, send, entries, label, options.hasLiveQueries);
       const hasFailover = (round + 1) % Math.floor(rounds / failovers) === 0;
       const hasTransactions = random.below(5) < 2 || hasFailover;
       const keys = [...new Set(Array.from({ length: hasTransactions ? 3 : 1 }, () => random.pick(KEYS)))];
       const planned = hasTransactions ? planTransactions(random, keys, history, entries) : planCalls(random, keys[0], history);
+      if (!hasTransactions) planClear(clears, keys[0], planned);
       if (reordersReads) for (const call of planned) call.isUnorderedRead = call.method === 'get';
       const racing = race(random, send, planned, !(hasTransactions && mayOvertake));
       const [calls] = await Promise.all([racing, hasFailover && failOver(random)]);
@@ -183,6 +195,8 @@ export async function runModel(clients, rounds, options = {}) {
         keys.every((key, at) => matches(state[key], found[at], history.get(key))),
       );
       assert.ok(explained, `${label}: ${JSON.stringify({ before, calls, found })}`);
+      for (const { method, value } of calls)
+        if (method === 'clear') for (const key of entries.keys()) if (key.startsWith(value)) entries.delete(key);
       for (const [at, key] of keys.entries()) {
         entries.delete(key);
         if (found[at] === null) continue;

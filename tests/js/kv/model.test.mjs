@@ -33,7 +33,7 @@ const translations = [true, String, BigInt].map((wrapNumbers) => ({
 }));
 
 test('in memory', async (t) => {
-  const reached = await run(t, [openKv({ storage: 'memory' })], 600);
+  const reached = await run(t, [openKv({ storage: 'memory' })], 600, { hasLiveQueries: true });
   if (!process.env.FIRST_SEED) assert.deepEqual(reached, new Set(CONFLICTS));
 });
 
@@ -47,7 +47,7 @@ test('in a directory, with a follower that takes over', async (t) => {
     await stores[at].close();
     stores[at] = openKv({ storage });
   }
-  await run(t, stores, scaled(80, 200), { failOver, failovers: scaled(8, 20) });
+  await run(t, stores, scaled(80, 200), { failOver, failovers: scaled(8, 20), hasLiveQueries: true });
 });
 
 async function startProcess(directory) {
@@ -87,6 +87,7 @@ test('on document clients with any marshalling options', async (t) => {
     t,
     translations.map((options) => openClient(db.documentClient(options))),
     scaled(200, 600),
+    { hasLiveQueries: true },
   );
 });
 
@@ -169,6 +170,7 @@ const canaries = {
   'a transaction that ignores call order': (_, db) => ({ transaction: openKv(db).transaction }),
   'an update that ignores call order': (_, db) => ({ update: openKv(db).update }),
   'an increment that ignores call order': (_, db) => ({ increment: (...args) => openKv(db).increment(...args) }),
+  'a clear that ignores call order': (_, db) => ({ clear: openKv(db).clear }),
   'a take that is not atomic': (kv) => ({ take: (key) => kv.get(key).finally(() => kv.delete(key)) }),
   'a set that ignores its condition': (kv) => ({ set: (key, value, { ttlMs }) => kv.set(key, value, { ttlMs }) }),
   'a counter that never expires': (kv) => ({ increment: (key, { by }) => kv.increment(key, { by }) }),

@@ -67,6 +67,15 @@ async function transact(kv, steps) {
   return { attempts, refused, sums, position, hasThrown: error === thrown, failure };
 }
 
+const rowOf = ({ key, value, version }) => [key, value, version];
+
+/** The first result of `watchList()`. */
+async function firstList(kv, prefix, options) {
+  const { promise, resolve, reject } = Promise.withResolvers();
+  const stop = kv.watchList(prefix, resolve, { ...options, onError: reject });
+  return (await promise.finally(stop)).map(rowOf);
+}
+
 export async function perform(kv, { method, key, value, options, isAsync, steps, sequence, aheadMs, inner }) {
   if (sequence) return Promise.all(sequence.map((call) => perform(kv, { ...call, aheadMs })));
   const append = (old) => (Array.isArray(old) ? [...old, value] : [value]);
@@ -76,9 +85,11 @@ export async function perform(kv, { method, key, value, options, isAsync, steps,
     if (method === 'set') return (await kv.set(key, value, options)) ?? null;
     if (inner) return await kv.update(key, () => misuse(kv, inner.value, inner.key));
     if (method === 'update') return await kv.update(key, isAsync ? async (old) => append(await old) : append, options);
+    if (method === 'watchList') return await firstList(kv, key, options);
+    if (method === 'clear') return (await kv.clear(value)) ?? null;
     if (method !== 'list' && method !== 'scan') return (await kv[method](key, options)) ?? null;
     const entries = [];
-    for await (const entry of kv[method](key, options)) entries.push([entry.key, entry.value, entry.version]);
+    for await (const entry of kv[method](key, options)) entries.push(rowOf(entry));
     return entries;
   } catch (error) {
     if (!/^Cannot increment|await each read$/.test(error.message) && error.name !== 'DatabaseClosedError') throw error;

@@ -20,7 +20,7 @@ import {
   TransactionCanceledException,
 } from 'snowglobe';
 import { connect, type Port as WorkerPort } from 'snowglobe/connect';
-import { type Kv, type KvEntry, type KvTransaction, keyvStore, kvTable, openKv } from 'snowglobe/kv';
+import { type Kv, type KvEntry, type KvTransaction, keyvStore, kvEntries, kvQuery, kvTable, openKv } from 'snowglobe/kv';
 import { createSyncServer, syncTable } from 'snowglobe/sync/server';
 import {
   type RehearsalPlan,
@@ -247,6 +247,15 @@ export function keyValueCounter(): Promise<number> {
   const helper = (tx: KvTransaction) => tx.increment('a');
   void openKv().transaction(helper);
   return openKv().transaction((tx) => tx.increment('a', { by: 2, ttlMs: 1 }));
+}
+
+export async function keyValueList(db: Snowglobe, show: (entries: KvEntry<Date>[]) => void): Promise<Kv> {
+  await using kv = openKv(db);
+  kv.watchList<Date>('a/', show, { limit: 1, onError: (error) => error.message });
+  db.documentClient().live(kvQuery('a/'), ({ Items }) => show(kvEntries(Items)));
+  // Another implementation need not be disposable.
+  const { [Symbol.asyncDispose]: _, ...methods } = kv;
+  return methods;
 }
 
 export function keyValueTransaction(kv: Kv): Promise<number> {

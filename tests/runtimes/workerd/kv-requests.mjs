@@ -9,7 +9,50 @@ import { retried } from '../../js/kv/retried.mjs';
 const kv = openKv(env.KV);
 const append = (key, suffix) => kv.update(key, (text = '') => text + suffix);
 
+/** A store whose RPCs, and the bytes of their arguments and results, are counted. */
+function metered() {
+  let meter;
+  const sizeOf = (value) =>
+    value?.byteLength ??
+    (typeof value === 'object' ? Object.values(value ?? {}).reduce((sum, each) => sum + sizeOf(each), 0) : `${value}`.length);
+  const counted = (stub) =>
+    new Proxy(stub, {
+      get:
+        (_, method) =>
+        async (...args) => {
+          const result = await stub[method](...args);
+          meter.rpcs++;
+          meter.bytes += sizeOf([args, result]);
+          return result;
+        },
+    });
+  const store = openKv({ idFromName: (name) => env.KV.idFromName(name), get: (id) => counted(env.KV.get(id)) });
+  async function costOf(work) {
+    meter = { rpcs: 0, bytes: 0 };
+    await work(store);
+    return meter;
+  }
+  return costOf;
+}
+
 const cases = {
+  async clear(user) {
+    const prefix = `${user}/`;
+    await Promise.all(Array.from({ length: 1_500 }, (_, n) => kv.set(prefix + n, 'x'.repeat(2_000))));
+    const costOf = metered();
+    const listing = await costOf((store) => Array.fromAsync(store.list(prefix)));
+    const clearing = await costOf((store) => store.clear(prefix));
+    return { listing, clearing, left: await Array.fromAsync(kv.list(prefix)) };
+  },
+  terminateClear(user) {
+    kv.clear(`${user}/`);
+    process.exit(1);
+  },
+  outliveClear: (user) =>
+    openKv(env.KV)
+      .set(`${user}/a`, 1)
+      .then(() => kv.get(`${user}/a`)),
+
   /** The response cancels the calls. */
   cancel(key) {
     append(key, '');

@@ -71,6 +71,10 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
     else this.opened.backend.busy = isBusy;
   }
 
+  get isDistant(): boolean {
+    return this.opened === undefined || this.opened.backend.isDistant === true;
+  }
+
   get isDrained(): boolean {
     return this.opened !== undefined && this.#queue.size === 0 && this.preparation === undefined;
   }

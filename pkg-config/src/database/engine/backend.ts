@@ -125,7 +125,7 @@ interface Watcher {
 /** The part of a backend that clients need. A connection to a Durable Object has only this. */
 export interface RequestChannel
   extends Pick<Backend, 'window' | 'base' | 'limit' | 'busy' | 'requestBuffer' | 'copyRequest' | 'check' | 'metadata'>,
-    Pick<Backend, 'operationNumber' | 'call' | 'exchange' | 'subscribe'> {
+    Pick<Backend, 'operationNumber' | 'call' | 'exchange' | 'subscribe' | 'isDistant'> {
   /** Called with each request of {@link Backend.call} before it is encoded. Returns the request to encode. */
   prepare?(operation: string, request: unknown): unknown;
 }
@@ -136,6 +136,8 @@ export const copyOf = ({ window, address, length }: EncodedResponse): Uint8Array
 export abstract class Backend {
   /** The engine in this thread, if there is one. */
   abstract readonly session: Session | undefined;
+  /** Set if each request may cross a network, so that few large requests cost less than many small ones. */
+  declare readonly isDistant?: boolean;
   /** The request area, which all encoders of this backend share. */
   base = 0;
   limit = 0;

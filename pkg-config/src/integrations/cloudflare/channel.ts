@@ -115,6 +115,7 @@ function rpcFailure(cause: unknown, object: string, isRead: boolean): FailedAtte
 const area = { buffer: new RequestBuffer(), limit: 0, busy: false };
 
 export class ObjectChannel implements RequestChannel {
+  readonly isDistant = true;
   readonly base = 0;
   readonly window = area.buffer.window;
   readonly #router: Router;

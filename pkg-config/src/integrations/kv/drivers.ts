@@ -1,16 +1,17 @@
 // Drivers for unstorage, Keyv and Better Auth. They import none of them, and never close the store. Their stored keys are permanent.
+import { binaryBytes } from '../../base/codec/binary.js';
 import { callQueues } from './call-queues.js';
 import { expect } from './expect.js';
-import { checkPrefix, entryOf, exceedsKeyLimit, isWellFormed, versionOf } from './items.js';
+import { checkPrefix, entryOf, exceedsKeyLimit, isWellFormed } from './items.js';
 import { checked, TTL_MS_MAX } from './options.js';
-import { SCAN_ITEMS, type Store } from './store.js';
+import { CLEAR_ITEMS, SCAN_ITEMS, type Store } from './store.js';
 import type { Kv } from './types.js';
 
 /**
  * The options of the drivers for unstorage, Keyv and Better Auth. A driver imports nothing from its library, and never closes the
  * store. A TTL of 0 means no expiry, a TTL above 31 years counts as 31 years, and setting a key with a negative TTL deletes it.
  *
- * `clear()` lists the keys with the driver's prefix and then deletes them, so await it before other calls.
+ * A driver's `clear()` works like {@link Kv.clear}, on the keys with the driver's prefix.
  */
 export interface DriverOptions {
   /**
@@ -19,9 +20,6 @@ export interface DriverOptions {
    */
   prefix?: string | undefined;
 }
-
-/** Concurrent deletes share a commit. */
-const CLEAR_BATCH = 100;
 
 /** For all three libraries, a TTL of 0 means none. */
 const expiry = (ttl: number | undefined, unitMs: number) => ({ ttlMs: ttl ? Math.min(ttl * unitMs, TTL_MS_MAX) : undefined });
@@ -63,19 +61,16 @@ function keySpace(kv: Pick<Kv, 'get' | 'set' | 'delete'>, options: DriverOptions
       else await kv.set(stored(key), value, expiry(ttl, unitMs));
     },
     remove,
-    async clear(base?: string): Promise<void> {
-      const found: [key: string, version: string][] = [];
-      // The condition spares a value that was written after the listing.
-      const flush = () => Promise.all(found.splice(0).map(([key, ifVersion]) => kv.delete(key, { ifVersion })));
-      for await (const { sk, version } of items(base)) if (found.push([sk, versionOf(version)]) === CLEAR_BATCH) await flush();
-      await flush();
+    async clear(base = ''): Promise<void> {
+      if (fits(stored(base))) await (kv as Store)[CLEAR_ITEMS](stored(base));
     },
   };
 }
 
 /**
  * Returns a driver for `createStorage({ driver })` of unstorage. `ttl` is in seconds. The default prefix is `unstorage:`. A key that
- * the store rejects, such as a long URL, is absent, and only setting it throws.
+ * the store rejects, such as a long URL, is absent, and only setting it throws. `setItemRaw()` stores the bytes of an
+ * `ArrayBuffer` or of any view, which are read as a `Uint8Array`.
  */
 export function unstorageDriver(kv: Pick<Kv, 'get' | 'set' | 'delete'>, options?: DriverOptions) {
   const { items, original, has, get, set, remove, clear } = keySpace(kv, options, 'unstorage:');
@@ -87,7 +82,8 @@ export function unstorageDriver(kv: Pick<Kv, 'get' | 'set' | 'delete'>, options?
     getItem,
     getItemRaw: getItem as (key: string) => Promise<unknown>,
     setItem,
-    setItemRaw: setItem,
+    setItemRaw: (key: string, value: unknown, options?: { ttl?: number }) =>
+      setItem(key, binaryBytes(Object(value)) ?? value, options),
     removeItem: async (key: string): Promise<void> => void (await remove(key)),
     async getKeys(base?: string): Promise<string[]> {
       const keys = [];

@@ -1,25 +1,31 @@
 // The conditions and updates of writes. TTL deletes late, so each treats an expired item as absent.
-import { expiryAttributes, type Item, UNVERSIONED } from './items.js';
+import { expiryAttributes, type Item, type ItemKey, UNVERSIONED } from './items.js';
 import type { KvEntry } from './types.js';
 
 const EXPIRED = 'expiresMs <= :now';
 const MISSING = 'attribute_not_exists(pk)';
 
-/** @param own the version that a put writes. If the AWS SDK resends that put, it succeeds again. */
-export function versionCondition(expected: string | null | undefined, own?: string): object | undefined {
-  if (expected === undefined) return undefined;
+/** A text that is built for each call must also be flattened and hashed again, so all are built once. */
+const conditionsOf = (text: string) => [text, `${text} OR version = :own`];
+const IS_ABSENT = conditionsOf(`${MISSING} OR ${EXPIRED}`);
+// Every non-empty string is at least '\0', and a comparison with another type is false.
+const IS_UNVERSIONED = conditionsOf(`NOT ${MISSING} AND NOT version >= :expected AND NOT ${EXPIRED}`);
+const HAS_VERSION = conditionsOf(`version = :expected AND NOT ${EXPIRED}`);
+
+/**
+ * Adds the condition on the version to a write, and returns it.
+ *
+ * @param own the version that a put writes. If the AWS SDK resends that put, it succeeds again.
+ */
+export function conditional(input: Record<string, unknown>, expected: string | null | undefined, own?: string): object {
+  if (expected === undefined) return input;
   const isUnversioned = expected === UNVERSIONED;
-  // Every non-empty string is at least '\0', and a comparison with another type is false.
-  const matches = isUnversioned ? `NOT ${MISSING} AND NOT version >= :expected` : 'version = :expected';
-  const condition = expected === null ? `${MISSING} OR ${EXPIRED}` : `${matches} AND NOT ${EXPIRED}`;
-  return {
-    ConditionExpression: own ? `${condition} OR version = :own` : condition,
-    ExpressionAttributeValues: {
-      ':now': Date.now(),
-      ...(expected && { ':expected': isUnversioned ? '\0' : expected }),
-      ...(own && { ':own': own }),
-    },
-  };
+  const values: Record<string, unknown> = { ':now': Date.now() };
+  if (expected) values[':expected'] = isUnversioned ? '\0' : expected;
+  if (own) values[':own'] = own;
+  input.ConditionExpression = (expected === null ? IS_ABSENT : isUnversioned ? IS_UNVERSIONED : HAS_VERSION)[own ? 1 : 0];
+  input.ExpressionAttributeValues = values;
+  return input;
 }
 
 /** The sum of consecutive increments, and the range of their running total, which includes 0. */
@@ -39,30 +45,45 @@ export interface AdditionTarget {
 export const hasRegularExpiry = (item: Item, { expiresMs }: KvEntry): boolean =>
   item.expiresMs === undefined || (expiresMs !== undefined && 'expires' in item);
 
-/** Adds to a live counter, unless it would overflow or already has the version `own`. */
-export function addition({ by, low, high }: Amount, own: string, target: AdditionTarget): object {
-  const { mayCreate, expiresMs, isKnownCounter, version } = target;
-  const expiry = expiresMs !== undefined && expiryAttributes(expiresMs);
+function additionTexts({ mayCreate, expiresMs, isKnownCounter, version }: AdditionTarget): [update: string, condition: string] {
   const setExpiry = ', expiresMs = if_not_exists(expiresMs, :expiresMs), expires = if_not_exists(expires, :expires)';
   // With only `expiresMs`, a hand-written item would get an unrelated `expires`.
   const expiresLater = 'expiresMs > :now AND attribute_exists(expires)';
   const takesExpiry = isKnownCounter ? `(${expiresLater} OR attribute_not_exists(expiresMs))` : expiresLater;
-  const isLive = expiry ? takesExpiry : `NOT ${EXPIRED}`;
+  const isLive = expiresMs ? takesExpiry : `NOT ${EXPIRED}`;
   const isRunning = `val BETWEEN :min AND :max AND ${version ? 'version = :expected' : 'NOT version = :own'} AND ${isLive}`;
-  return {
-    UpdateExpression: `ADD val :by SET version = :own${expiry ? setExpiry : ''}`,
-    ConditionExpression: mayCreate ? `${MISSING} OR ${isRunning}` : isRunning,
-    ExpressionAttributeValues: {
-      ':now': Date.now(),
-      ':by': by,
-      ':own': own,
-      ':min': -Number.MAX_SAFE_INTEGER - low,
-      ':max': Number.MAX_SAFE_INTEGER - high,
-      ...(version && { ':expected': version }),
-      ...(expiry && { ':expiresMs': expiry.expiresMs, ':expires': expiry.expires }),
-    },
-    ReturnValues: 'ALL_NEW',
+  return [`ADD val :by SET version = :own${expiresMs ? setExpiry : ''}`, mayCreate ? `${MISSING} OR ${isRunning}` : isRunning];
+}
+
+/** By the fields that a target has. */
+const additions: ReturnType<typeof additionTexts>[] = [];
+
+/** Adds to a live counter, unless it would overflow or already has the version `own`. */
+export function addition(
+  TableName: string,
+  Key: ItemKey,
+  { by, low, high }: Amount,
+  own: string,
+  target: AdditionTarget,
+): object {
+  const { mayCreate, expiresMs, isKnownCounter, version } = target;
+  const kind = (mayCreate ? 1 : 0) + (expiresMs ? 2 : 0) + (isKnownCounter ? 4 : 0) + (version ? 8 : 0);
+  additions[kind] ??= additionTexts(target);
+  const [UpdateExpression, ConditionExpression] = additions[kind];
+  const max = Number.MAX_SAFE_INTEGER;
+  const values: Record<string, unknown> = {
+    ':now': Date.now(),
+    ':by': by,
+    ':own': own,
+    ':min': -max - low,
+    ':max': max - high,
   };
+  if (version) values[':expected'] = version;
+  if (expiresMs) {
+    values[':expiresMs'] = expiresMs;
+    values[':expires'] = expiryAttributes(expiresMs).expires;
+  }
+  return { TableName, Key, UpdateExpression, ConditionExpression, ExpressionAttributeValues: values, ReturnValues: 'ALL_NEW' };
 }
 
 /** Reverts an addition, unless another write followed it. */

@@ -39,14 +39,15 @@ const staysSafe = (count: number, { low, high }: Amount) => isCount(count + low)
 /** Returns the new count, or `undefined` if the condition fails. */
 async function sendAddition(client: TableClient, Key: ItemKey, calls: Call[], own: string, target: AdditionTarget) {
   const amount = amountOf(calls);
-  const expiresMs = expiryAfter(ttlOf(calls));
-  const added = await client.send('update', { Key, ...addition(amount, own, { ...target, expiresMs }) });
+  const { TableName } = client;
+  target.expiresMs = expiryAfter(ttlOf(calls));
+  const added = await client.send('update', addition(TableName, Key, amount, own, target));
   if (!added) return undefined;
   try {
     return entryOf<number>(added.Attributes!).value;
   } catch (error) {
     // A condition cannot tell a hand-written fraction from an integer.
-    await client.send('update', { Key, ...subtraction(amount.by, own) });
+    await client.send('update', { TableName, Key, ...subtraction(amount.by, own) });
     throw error;
   }
 }

@@ -27,6 +27,8 @@ function endOf(stage: Stage): Promise<void> {
 export class KeyQueue {
   /** The last stage of each key that has pending calls. */
   readonly #tails = new Map<string, Stage>();
+  /** The calls that have passed, on any key. */
+  readonly #passing: Stage = { kind: PIPELINED, calls: 0, waiting: 0, ready: undefined, origin: undefined };
   #turn: Turn | undefined;
   /** Orders the calls that overtake held ones among themselves. */
   #early: KeyQueue | undefined;
@@ -53,6 +55,22 @@ export class KeyQueue {
   blocker(key: string): Stage | undefined {
     const tail = this.#tails.get(key);
     return tail?.kind === PIPELINED && !tail.ready ? undefined : tail;
+  }
+
+  /** Whether a pipelined call needs no stage of its own. In workerd, {@link pending} needs its key. */
+  canPass(key: string): boolean {
+    return !isWorkerd && (this.#tails.size === 0 || !this.#tails.has(key));
+  }
+
+  /** Calls `work` now. Only `close()` waits for it, so it is merely counted. */
+  async pass<Result>(work: () => Promise<Result>): Promise<Result> {
+    const stage = this.#passing;
+    stage.calls++;
+    try {
+      return await work();
+    } finally {
+      if (--stage.calls === 0) stage.done?.resolve();
+    }
   }
 
   /**
@@ -120,7 +138,7 @@ export class KeyQueue {
    */
   pending(prefix?: string, read?: (key: string) => Promise<unknown>): Promise<unknown>[] {
     const afterEarlyCalls = () => Promise.all(this.#early?.pending(prefix, read) ?? []).then(() => true);
-    const ends = [];
+    const ends: Promise<unknown>[] = prefix === undefined && this.#passing.calls > 0 ? [endOf(this.#passing)] : [];
     let confirmed: Promise<unknown> = Promise.resolve();
     for (const [key, tail] of this.#tails) {
       if (prefix !== undefined && !(key.startsWith(prefix) && this.blocker(key))) continue;

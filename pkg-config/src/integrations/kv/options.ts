@@ -18,6 +18,7 @@ const RULES = {
   reverse: [(reverse) => typeof reverse === 'boolean', 'true or false'],
   after: [isWellFormed, 'a well-formed string'],
   prefix: [isWellFormed, 'a well-formed string'],
+  onError: [(handler) => typeof handler === 'function', 'a function'],
   table: [(table) => isWellFormed(table) && table !== '', 'a non-empty string'],
 } satisfies Record<string, [isValid: (value: unknown) => boolean, expected: string]>;
 

@@ -1,10 +1,10 @@
 // The requests that read, write and remove one item.
-import { versionCondition } from './expressions.js';
+import { conditional } from './expressions.js';
 import { type ItemKey, newItem } from './items.js';
 import type { TableClient } from './table-client.js';
 
 export const read = async (client: TableClient, Key: ItemKey) =>
-  (await client.send('get', { Key, ConsistentRead: true }))!.Item;
+  (await client.send('get', { TableName: client.TableName, Key, ConsistentRead: true }))!.Item;
 
 /**
  * Returns the new version, or `undefined` if the condition fails.
@@ -20,8 +20,9 @@ export async function write(
 ) {
   const Item = newItem(Key, attribute, expiresMs);
   const { version } = Item;
-  return (await client.send('put', { Item, ...versionCondition(ifVersion, version) })) && version;
+  return (await client.send('put', conditional({ TableName: client.TableName, Item }, ifVersion, version))) && version;
 }
 
 export const remove = async (client: TableClient, Key: ItemKey, ifVersion?: string | null) =>
-  (await client.send('delete', { Key, ReturnValues: 'ALL_OLD', ...versionCondition(ifVersion) }))?.Attributes;
+  (await client.send('delete', conditional({ TableName: client.TableName, Key, ReturnValues: 'ALL_OLD' }, ifVersion)))
+    ?.Attributes;

@@ -48,7 +48,12 @@ function closedWarning(name: string, newVersion: number | null): string {
 }
 
 /** An upgrade or a deletion ends live queries silently. If the store opened the database, only its watchers can tell the caller. */
-export function openOnHost(source: unknown, options: KvOptions | undefined, host: Host, ClosedError: new () => Error): Kv {
+export function openOnHost(
+  source: unknown,
+  options: KvOptions | undefined,
+  host: Host,
+  ClosedError: new () => Error,
+): Kv & AsyncDisposable {
   let owned: Owned | undefined;
   const watchers = new Set<unknown>();
   const opener = hostOpener(host, (db) => {
@@ -57,9 +62,9 @@ export function openOnHost(source: unknown, options: KvOptions | undefined, host
     db.on('versionchange', ({ newVersion }) => watchers.size > 0 || console.warn(closedWarning(name, newVersion)));
   });
   const store = openStore(source, options, opener, ClosedError, hostAddress(source));
-  const { watch } = store;
-  store.watch = (key, handler, onError) => {
-    if (owned === undefined || typeof onError !== 'function') return watch(key, handler, onError);
+  type OnError = ((error: Error) => void) | undefined;
+  function guarded(onError: OnError, start: (onError: OnError) => () => void): () => void {
+    if (owned === undefined || typeof onError !== 'function') return start(onError);
     const stop = (): void => {
       watchers.delete(stop);
       unwatch();
@@ -69,11 +74,15 @@ export function openOnHost(source: unknown, options: KvOptions | undefined, host
       stop();
       onError(error);
     };
-    const unwatch = watch(key, handler, fail);
+    const unwatch = start(fail);
     const unlisten = owned.on('versionchange', () => fail(new ClosedError()));
     watchers.add(stop);
     return stop;
-  };
+  }
+  const { watch, watchList } = store;
+  store.watch = (key, handler, onError) => guarded(onError, (fail) => watch(key, handler, fail));
+  store.watchList = (prefix, handler, options) =>
+    guarded(options?.onError, (onError) => watchList(prefix, handler, onError ? { ...options, onError } : options));
   return store;
 }
 

@@ -1,66 +1,32 @@
 // The methods of a key-value store.
 
-import { outsideKvContext } from '../../base/kv-context.js';
 import { type Address, callGuard } from './call-guard.js';
+import { clear } from './clear.js';
 import { clientAddress, type Opener } from './connection.js';
 import { expect } from './expect.js';
 import { increment } from './increment.js';
-import { checkPrefix, entryOf, expiryAfter, groupOf, type Item, isLive, itemKey, liveEntry, valueAttribute } from './items.js';
+import { checkPrefix, entryOf, expiryAfter, type Item, isLive, itemKey, liveEntry, valueAttribute } from './items.js';
+import { checkGroup, iterate } from './listing.js';
 import { checked, expectNoCondition } from './options.js';
 import { read, remove, write } from './requests.js';
 import { retryLocks } from './retry-locks.js';
 import { kvTable } from './table.js';
-import { type TableClient, tableClient } from './table-client.js';
+import { tableClient } from './table-client.js';
 import { transaction } from './transaction.js';
-import type { ConditionOptions, ExpiryOptions, Kv, KvOptions, ListOptions } from './types.js';
+import type { ConditionOptions, ExpiryOptions, Kv, KvOptions } from './types.js';
 import { update } from './update.js';
+import { watchKey, watchList } from './watchers.js';
 
-/** The least `Limit` after the first page, so that a short list passes expired items in few requests. */
-const LATER_PAGE_ITEMS = 100;
-/** `Limit` is a 32-bit integer. No page holds this many items. */
-const PAGE_ITEMS_MAX = 1_000_000;
-
-/** The method by which drivers list items without decoding them. */
+/** The methods by which drivers list items without decoding them, and clear any prefix. */
 export const SCAN_ITEMS = Symbol.for('snowglobe.kv');
-export type Store = Kv & { [SCAN_ITEMS](prefix: string): AsyncIterable<Item> };
+export const CLEAR_ITEMS = Symbol.for('snowglobe.kv.clear');
+export type Store = Kv &
+  AsyncDisposable & {
+    [SCAN_ITEMS](prefix: string): AsyncIterable<Item>;
+    [CLEAR_ITEMS](prefix: string): Promise<void>;
+  };
 
 const expectFunction = (name: string, value: unknown) => expect(typeof value === 'function', name, 'a function');
-
-/** @param order the options of `list()`, which requires a group */
-async function* iterate<Result>(client: TableClient, prefix: string, convert: (item: Item) => Result, order?: ListOptions) {
-  checkPrefix(prefix);
-  const group = groupOf(prefix);
-  let { after, reverse, limit: remaining = Infinity } = checked(order, 'after', 'reverse', 'limit');
-  expect(!order || group !== undefined, 'prefix', "in a group, such as 'users/': use a slash, or scan() the whole store");
-  expect(after?.startsWith(prefix) ?? true, 'after', 'a key with the prefix');
-  const hasPrefix = 'begins_with(sk, :prefix)';
-  const selection = prefix && {
-    ...(group
-      ? { KeyConditionExpression: `pk = :group AND ${hasPrefix}`, ScanIndexForward: !reverse }
-      : { FilterExpression: hasPrefix }),
-    ExpressionAttributeValues: { ':prefix': prefix, ...(group && { ':group': group }) },
-  };
-  let ExclusiveStartKey = after ? itemKey(after) : undefined;
-  let Limit = remaining;
-  client.check();
-  const earlier = client.pending(prefix);
-  if (earlier.length > 0) await Promise.all(earlier);
-  do {
-    // No key precedes the prefix, and DynamoDB rejects a start key that leaves an empty range.
-    if (reverse && ExclusiveStartKey?.sk === prefix) return client.check();
-    const position = { ...(ExclusiveStartKey && { ExclusiveStartKey }), ...(Limit < PAGE_ITEMS_MAX && { Limit }) };
-    const request = (input: object) => client.send(group ? 'query' : 'scan', input);
-    const page = (await outsideKvContext(request, { ...selection, ...position, ConsistentRead: true }))!;
-    for (const item of page.Items!) {
-      // No key addresses an item in the wrong partition.
-      if (!isLive(item) || item.pk !== (group ?? groupOf(item.sk) ?? item.sk)) continue;
-      yield convert(item);
-      if (--remaining === 0) return;
-    }
-    ExclusiveStartKey = page.LastEvaluatedKey;
-    Limit = Math.max(remaining, LATER_PAGE_ITEMS);
-  } while (ExclusiveStartKey);
-}
 
 /** @param database identifies the database of a source that is no client */
 export function openStore(
@@ -69,12 +35,17 @@ export function openStore(
   open: Opener,
   ClosedError: new () => Error,
   database?: Address,
-): Kv {
+): Kv & AsyncDisposable {
   const { table = kvTable.TableName } = checked(options, 'table');
   const client = tableClient(table, () => open(source, table), ClosedError);
   const lock = retryLocks();
   let address: Address | undefined;
   const guard = callGuard(() => (address ??= [table, ...(database ?? clientAddress(source))]));
+  function checkHandlers(handler: unknown, onError: unknown): void {
+    expectFunction('handler', handler);
+    if (onError === undefined) client.check();
+    else expectFunction('onError', onError);
+  }
   // A stack trace has ten frames, so a further function between a method and its request would hide the caller.
   const store: Store = {
     async get(key) {
@@ -132,14 +103,29 @@ export function openStore(
       expect(options === undefined, 'options', 'omitted: use list(), or break out of the loop');
       yield* iterate(client, prefix, entryOf<never>);
     },
+    async clear(prefix, options?: unknown) {
+      checkPrefix(prefix);
+      expect(prefix.endsWith('/'), 'prefix', "followed by a slash, as in 'users/1/', or it would also match 'users/10/'");
+      expect(options === undefined, 'options', 'omitted');
+      return store[CLEAR_ITEMS](prefix);
+    },
     watch(key, handler, onError) {
-      expectFunction('handler', handler);
-      if (onError === undefined) client.check();
-      else expectFunction('onError', onError);
-      return client.watch(itemKey(key), handler, onError);
+      checkHandlers(handler, onError);
+      return watchKey(client, itemKey(key), handler, onError);
+    },
+    watchList(prefix, handler, options) {
+      const valid = checked(options, 'limit', 'reverse', 'onError');
+      checkHandlers(handler, valid.onError);
+      checkGroup(prefix);
+      return watchList(client, prefix, handler, valid);
     },
     close: () => client.close(),
+    [Symbol.asyncDispose]: () => store.close(),
     [SCAN_ITEMS]: (prefix) => iterate(client, prefix, (item) => item),
+    async [CLEAR_ITEMS](prefix) {
+      guard.check('clear', 'write');
+      return clear(client, prefix);
+    },
   };
   return store;
 }

@@ -1,13 +1,10 @@
 // Sends the requests of one store, and owns its connection, its queues and its watchers.
-import { outsideKvContext } from '../../base/kv-context.js';
-import { untrackedTimeout } from '../../base/zones.js';
 import type { DocumentClient } from '../../database/client/document-client.js';
 import { callQueues } from './call-queues.js';
 import { ATTEMPTS, backOff, hasReason, isConflict } from './conflicts.js';
 import type { Connection } from './connection.js';
-import { type Item, type ItemKey, itemKey, liveEntry } from './items.js';
+import { type Item, type ItemKey, itemKey } from './items.js';
 import { type KeyQueue, PIPELINED } from './key-queue.js';
-import type { KvEntry } from './types.js';
 
 interface Output {
   Item?: Item;
@@ -18,9 +15,6 @@ interface Output {
 }
 
 type Method = 'get' | 'put' | 'update' | 'delete' | 'query' | 'scan' | 'transactGet' | 'transactWrite';
-
-/** Timers do not follow the date across a suspension or a clock correction. */
-const EXPIRY_CHECK_MS = 1_000;
 
 function explained(error: Error, table: string): Error {
   if (error?.name === 'ResourceNotFoundException' && !error.message.includes('kvTable')) {
@@ -34,7 +28,10 @@ function explained(error: Error, table: string): Error {
 export type TableClient = ReturnType<typeof tableClient>;
 
 export function tableClient(TableName: string, open: () => Connection | Promise<Connection>, ClosedError: new () => Error) {
+  /** The functions that stop them. */
   const watchers = new Set<() => void>();
+  /** They get the key of each call before it is queued. */
+  const beforeCalls = new Set<(Key: ItemKey) => unknown>();
   const queues = callQueues();
   let opened: Connection | Promise<Connection> | undefined;
   /** While it is closing, only the calls that preceded `close()` send requests. */
@@ -47,15 +44,23 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
   /** Whether concurrent requests execute in call order. Those of the AWS SDK do not, and only other sources open asynchronously. */
   const keepsOrder = (): boolean => opened === undefined || opened instanceof Promise || opened.doc['native'] !== undefined;
 
+  /** Whether each request may cross a network. */
+  function isDistant(): boolean {
+    const channel = (opened as Connection | undefined)?.doc?.['native']?.['backend'];
+    return !channel || channel.isDistant === true;
+  }
+
   function queueOf(Key: ItemKey): KeyQueue {
     check();
+    if (beforeCalls.size > 0) for (const listener of beforeCalls) listener(Key);
     return queues.queueOf(Key.sk);
   }
 
   /** Runs a call of one request after the earlier calls on its key. */
   function enqueue<Result>(Key: ItemKey, access: 'read' | 'write', work: () => Promise<Result>): Promise<Result> {
-    const unorderedKind = access === 'read' ? access : undefined;
-    return queueOf(Key).run(Key.sk, work, keepsOrder() ? PIPELINED : unorderedKind);
+    const queue = queueOf(Key);
+    if (!keepsOrder()) return queue.run(Key.sk, work, access === 'read' && access);
+    return queue.canPass(Key.sk) ? queue.pass(work) : queue.run(Key.sk, work, PIPELINED);
   }
 
   /**
@@ -84,9 +89,9 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
     }
   }
 
-  /** Resolves to `undefined` if the request's condition fails. */
+  /** Resolves to `undefined` if the request's condition fails. The input has the `TableName`, because a copy with it would be slow. */
   function send(method: Method, input: object, attempt = 1): Promise<Output | undefined> {
-    const sent = use(method, { TableName, ...input });
+    const sent = use(method, input);
     // A write that meets a transaction has no effect. A pipelined one cannot be resent, because later calls have overtaken it.
     if (keepsOrder() || attempt === ATTEMPTS) return sent;
     return sent.catch(async (error) => {
@@ -97,64 +102,13 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
   }
 
   /** Resolves to `undefined` after a conflict. It calls `onCancelled` if no condition has failed, so only an item's lock was in the way. */
-  const transact = (method: Method, actions: (readonly [kind: string, input: object])[], onCancelled?: () => void) =>
-    use(method, { TransactItems: actions.map(([kind, input]) => ({ [kind]: { TableName, ...input } })) }, onCancelled);
-
-  function watch<Value>(
-    Key: ItemKey,
-    handler: (value: Value | undefined) => void,
-    onError?: (error: Error) => void,
-  ): () => void {
-    let unsubscribe: (() => void) | undefined;
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    let delivered: string | undefined;
-    const stop = () => {
-      watchers.delete(stop);
-      clearTimeout(timer);
-      unsubscribe?.();
-    };
-    const fail = (error: Error) => {
-      if (!watchers.has(stop)) return;
-      stop();
-      if (!onError) throw error;
-      outsideKvContext(onError, explained(error, TableName));
-    };
-    const expireAt = (expiresMs: number) => {
-      const recheck = () => (Date.now() < expiresMs ? expireAt(expiresMs) : deliver({}));
-      timer = untrackedTimeout(setTimeout, recheck, Math.max(0, Math.min(expiresMs - Date.now(), EXPIRY_CHECK_MS)));
-      if (timer.unref) timer.unref();
-      else Object(globalThis).Deno?.unrefTimer(timer);
-    };
-    const deliver = ({ Item }: Output) => {
-      clearTimeout(timer);
-      let entry: KvEntry<Value> | undefined;
-      try {
-        entry = liveEntry(Item);
-      } catch (error) {
-        return fail(error as Error);
-      }
-      if (entry?.expiresMs !== undefined) expireAt(entry.expiresMs);
-      // A write that bypasses the store may keep the version.
-      const state = entry ? `${entry.version} ${typeof Item!.val} ${Item!.val ?? Item!.doc}` : '';
-      // A failover repeats the result, and TTL deletes an item after its expiry was delivered.
-      if (state === delivered) return;
-      delivered = state;
-      handler(entry?.value);
-    };
-    const subscribe = (doc: DocumentClient): undefined => {
-      if (!doc.live) throw new TypeError('watch() needs a database with live queries');
-      if (watchers.has(stop)) unsubscribe = doc.live<Item>({ TableName, Key, ConsistentRead: true }, deliver, fail);
-    };
-    const start = async () => enqueue(Key, 'read', () => use(subscribe));
-    watchers.add(stop);
-    start().catch(fail);
-    return stop;
-  }
+  const transact = (method: Method, TransactItems: object[], onCancelled?: () => void) =>
+    use(method, { TransactItems }, onCancelled);
 
   async function close(): Promise<void> {
     if (state === 'open') state = 'closing';
     for (const stop of watchers) stop();
-    const earlier = queues.pending(undefined, (key) => send('get', { Key: itemKey(key), ConsistentRead: true }));
+    const earlier = queues.pending(undefined, (key) => send('get', { TableName, Key: itemKey(key), ConsistentRead: true }));
     // Calls that the caller's critical section holds back must still send their requests after it.
     const hasHeldCalls = earlier.length > 0 && (await Promise.all(earlier)).includes(true);
     if (!hasHeldCalls) state = 'closed';
@@ -164,5 +118,20 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
 
   // Captures the caller's options. An error recurs at the first call.
   use(() => {}).catch(() => {});
-  return { check, keepsOrder, queueOf, enqueue, pending: queues.pending, send, transact, watch, close };
+  return {
+    TableName,
+    watchers,
+    beforeCalls,
+    check,
+    keepsOrder,
+    isDistant,
+    queueOf,
+    enqueue,
+    pending: queues.pending,
+    use,
+    send,
+    transact,
+    explained: (error: Error) => explained(error, TableName),
+    close,
+  };
 }

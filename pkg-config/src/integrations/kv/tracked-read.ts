@@ -21,12 +21,20 @@ export class TrackedRead<Value> extends Promise<Value> {
     return Promise;
   }
 
+  /** With a getter of its own, each instance would become a dictionary. */
+  static readonly #spread = {
+    enumerable: true,
+    get(this: TrackedRead<unknown>) {
+      this.#tracker.onMisuse();
+    },
+  };
+
   readonly #tracker: ReadTracker;
 
   constructor(source: Promise<Value>, tracker: ReadTracker) {
     super((resolve) => resolve(source));
     this.#tracker = tracker;
-    Object.defineProperty(this, SPREAD, { enumerable: true, get: tracker.onMisuse });
+    Object.defineProperty(this, SPREAD, TrackedRead.#spread);
   }
 
   /** Arithmetic and comparisons call it. JSON and `console.log()` do not, so a read can still be logged. */

@@ -4,7 +4,7 @@ import { nestedCallError } from './call-guard.js';
 import { ATTEMPTS, backOff, conflictError } from './conflicts.js';
 import { counterExpiry, countOf, overflowError } from './counter.js';
 import { expect } from './expect.js';
-import { versionCondition } from './expressions.js';
+import { conditional } from './expressions.js';
 import {
   entryOf,
   expiryAfter,
@@ -35,8 +35,8 @@ interface Access {
   read?: Promise<Item | undefined>;
   /** The version that was read, or `null` if the key was absent. */
   version?: string | null;
-  /** The buffered write, as an action of TransactWriteItems. */
-  write?: { Item?: Item; Key?: ItemKey };
+  /** The buffered write. A delete has no item. */
+  write?: { Item?: Item };
   /** Set if the last write is an increment. `write` has its item once this resolves. */
   sum?: Promise<number> | undefined;
 }
@@ -110,8 +110,7 @@ async function run<Result>(client: TableClient, attempt: Attempt, fn: (tx: KvTra
       },
       delete(key, options?: unknown) {
         expectNoCondition(options, 'use entry() for a condition');
-        const access = accessOf(key);
-        Object.assign(access, { write: { Key: access.Key }, sum: undefined });
+        Object.assign(accessOf(key), { write: {}, sum: undefined });
       },
       increment(key, options) {
         const { by = 1, ttlMs } = checked(options, 'by', 'ttlMs');
@@ -142,24 +141,24 @@ async function run<Result>(client: TableClient, attempt: Attempt, fn: (tx: KvTra
 
 /** Whether all keys have the versions that were read, at one instant. It writes nothing, so it works in a read-only database. */
 async function validate(client: TableClient, reads: Access[]) {
-  const gets = reads.map(({ Key }) => ['Get', { Key, ProjectionExpression: 'sk, version, expiresMs' }] as const);
+  const { TableName } = client;
+  const gets = reads.map(({ Key }) => ({ Get: { TableName, Key, ProjectionExpression: 'sk, version, expiresMs' } }));
   const output = await client.transact('transactGet', gets);
   return output && reads.every(({ version }, at) => versionIn(ifLive(output.Responses![at]?.Item)) === version);
 }
 
-const commit = (client: TableClient, accesses: Access[], onCancelled: () => void) =>
-  client.transact(
-    'transactWrite',
-    accesses.map(({ Key, version, write }) => [
-      write ? (write.Item ? 'Put' : 'Delete') : 'ConditionCheck',
-      { ...(write ?? { Key }), ...versionCondition(version) },
-    ]),
-    onCancelled,
-  );
+function commit(client: TableClient, accesses: Access[], onCancelled: () => void) {
+  const { TableName } = client;
+  const actions = accesses.map(({ Key, version, write }) => {
+    const input = conditional(write?.Item ? { TableName, Item: write.Item } : { TableName, Key }, version);
+    return !write ? { ConditionCheck: input } : write.Item ? { Put: input } : { Delete: input };
+  });
+  return client.transact('transactWrite', actions, onCancelled);
+}
 
 /** Resolves to `undefined` if a write cancels it, or if the items exceed 4 MB. The next attempt then reads each key. */
 async function snapshotOf(client: TableClient, reads: Access[]): Promise<Snapshot | undefined> {
-  const gets = reads.map(({ Key }) => ['Get', { Key }] as const);
+  const gets = reads.map(({ Key }) => ({ Get: { TableName: client.TableName, Key } }));
   const output = await client.transact('transactGet', gets).catch((error) => {
     if (error?.name !== 'ValidationException') throw error;
   });
@@ -200,7 +199,8 @@ export async function transaction<Result>(
       await Promise.all(reads.map(({ read }) => read));
       const isIncomplete = writes.length > 0 && attempt.unawaitedReads > 0;
       // An empty call passes each queue on its own, so the commit follows the earlier calls, and no two transactions can deadlock.
-      await Promise.all(writes.map(({ Key }) => client.enqueue(Key, 'write', async () => {})));
+      const blocked = writes.filter(({ Key }) => client.queueOf(Key).blocker(Key.sk));
+      await Promise.all(blocked.map(({ Key }) => client.enqueue(Key, 'write', async () => {})));
       client.check();
       // Reads from different instants can cause an error, so even an error counts only if they are consistent.
       const isConsistent =

@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 // The public types of `snowglobe/kv`.
 
 /** A stored value with its metadata. */
@@ -35,6 +36,28 @@ export interface ListOptions {
   reverse?: boolean | undefined;
   /** The maximum number of entries, a positive integer. Default: all. */
   limit?: number | undefined;
+}
+
+/** The options of {@link Kv.watchList}. */
+export interface WatchListOptions extends Omit<ListOptions, 'after'> {
+  /** Gets the error that ends the watcher. Without it, that error is reported as uncaught. */
+  onError?: ((error: Error) => void) | undefined;
+}
+
+/** The result of `kvQuery()`: the input of a Query, with plain values. */
+export interface KvQuery {
+  /** The store's table. */
+  TableName: string;
+  /** Selects the keys with the prefix. */
+  KeyConditionExpression: string;
+  /** The prefix and its group. */
+  ExpressionAttributeValues: Record<string, string>;
+  /** False with `reverse`. */
+  ScanIndexForward: boolean;
+  /** Always true. */
+  ConsistentRead: boolean;
+  /** The option `limit`. */
+  Limit?: number;
 }
 
 /**
@@ -113,7 +136,7 @@ export interface Kv {
   ): Promise<Value>;
   /**
    * Runs `fn`, stores all its writes or none, and returns its result. Transactions are serializable, including their reads of absent
-   * keys. Inside `fn`, the store's own reads and writes reject with a `TypeError`, except `list()` and `scan()`. Some hosts detect them only
+   * keys. Inside `fn`, the store's own reads and writes reject with a `TypeError`, except listings and watchers. Some hosts detect them only
    * before the first `await`: see docs/reference/key-value.md#calls-inside-a-function.
    *
    * If a key that `fn` has read changes or expires before the commit, `fn` runs again, with the backoff of `update()`. Such an attempt
@@ -151,6 +174,16 @@ export interface Kv {
    */
   scan<Value = unknown>(prefix?: string): AsyncIterableIterator<KvEntry<Value>>;
   /**
+   * Deletes the keys with a prefix, including expired ones. It transfers no values, and deletes 128 keys at a time. Unless the prefix
+   * includes a group, it reads the whole table.
+   *
+   * **It is not atomic.** After an error, some keys may remain, so call it again. A key that another store or another request of a Worker
+   * creates meanwhile may remain too. The store's later calls on a key follow its deletion, but listings and `close()` do not wait for it.
+   *
+   * @throws TypeError unless the prefix ends in `/`, because `'users/1'` would also match `'users/10/'`
+   */
+  clear(prefix: string): Promise<void>;
+  /**
    * Calls `handler` with the current value and after changes, until the returned function is called. An error ends the watcher, and is
    * passed to `onError` or reported as uncaught. The value of an absent key is `undefined`.
    *
@@ -164,6 +197,17 @@ export interface Kv {
     key: string,
     handler: (value: Value | undefined) => void,
     onError?: (error: Error) => void,
+  ): () => void;
+  /**
+   * Calls `handler` with the entries of `list(prefix, { limit, reverse })`, at first and after changes and expiries, until the returned
+   * function is called. Each call gets new copies. Otherwise it works like `watch()`, and on the same hosts.
+   *
+   * A list of more than 10,000 entries, or of more than 4 MB of keys and encoded values, ends the watcher with a `RangeError`.
+   */
+  watchList<Value = unknown>(
+    prefix: string,
+    handler: (entries: KvEntry<Value>[]) => void,
+    options?: WatchListOptions,
   ): () => void;
   /** Stops the watchers, waits for earlier calls, and closes the database if the store opened it. */
   close(): Promise<void>;
