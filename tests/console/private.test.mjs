@@ -26,3 +26,33 @@ test('the page asks for a key, and then watches, measures and controls the regio
   assert.deepEqual(challenges.filter(Boolean), []);
   await page.close();
 });
+
+test('a key that cannot be sent or is rejected keeps the form, with the reason, and the menu changes the key', async (t) => {
+  const server = await serve(t, '--memory', '--access-key', 'KEY:secret', '--access-key', 'OTHER:secret');
+  const unusable = JSON.stringify({ accessKeyId: 'KEY\u200b', secretAccessKey: 'secret', region: 'local-1' });
+  const preparation = (one) => one.addInitScript((keys) => sessionStorage.setItem('snowglobe-console-keys', keys), unusable);
+  const page = await open('/tables', { from: server, preparation, expected: /status of 40[013]/ });
+  const signIn = async (id, region = 'local-1') => {
+    await page.getByLabel('Access key ID').fill(id);
+    await page.getByLabel('Region', { exact: true }).fill(region);
+    await page.getByLabel('Secret access key').fill('secret');
+    await page.keyboard.press('Enter');
+  };
+  const problem = (text) => page.getByRole('alert').filter({ hasText: text }).waitFor();
+  await signIn('KEY\u200b');
+  await problem(/Character 4 .*U\+200B/);
+  await signIn('KEY', 'local\u20111');
+  await problem(/Character 6 .*U\+2011/);
+  await signIn('K/E Y,é');
+  await page.locator('[type=password][aria-invalid=true]').waitFor();
+  await signIn('KEY');
+  await page.getByLabel('Access key ID').waitFor({ state: 'detached' });
+
+  await page.getByTestId('backend').click();
+  await page.getByRole('button', { name: 'Change access key…' }).click();
+  await signIn('OTHER');
+  await page.getByLabel('Access key ID').waitFor({ state: 'detached' });
+  await page.getByTestId('backend').click();
+  await page.getByText('Requests are signed with OTHER.').waitFor();
+  await page.close();
+});

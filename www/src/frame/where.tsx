@@ -8,6 +8,7 @@ import {
   hasChoice,
   hasEndpoint,
   type Choice as Kind,
+  keysWanted,
   storedKeys,
   unavailable,
   writeObstacle,
@@ -51,6 +52,17 @@ export function Where() {
                 ? 'An in-memory database. Its data is lost when you reload or close the tab.'
                 : 'A database that runs in this page. Its data is stored in IndexedDB and never leaves the browser.'}
             </Choice>
+            {kind === 'endpoint' && storedKeys() !== undefined && (
+              <button
+                type="button"
+                onClick={() => {
+                  close();
+                  keysWanted.value = '';
+                }}
+              >
+                Change access key…
+              </button>
+            )}
           </fieldset>
         )
       }

@@ -3,7 +3,7 @@ import { signal } from '@preact/signals';
 import { type Backend, UnavailableError } from '../backend/backend.js';
 import { BrowserBackend } from '../backend/browser.js';
 import { EndpointBackend } from '../backend/endpoint.js';
-import type { Keys } from '../backend/signature.js';
+import { headerProblem, type Keys } from '../backend/signature.js';
 import { recall, remember } from './memory.js';
 import { sentenceOf, tell } from './notices.js';
 
@@ -88,7 +88,9 @@ export function storedKeys(): Keys | undefined {
   if (given !== undefined) return given;
   try {
     const text = recall(KEYS, 'sessionStorage');
-    return text === undefined ? undefined : (JSON.parse(text) as Keys);
+    const keys = text === undefined ? undefined : (JSON.parse(text) as Keys);
+    // With such keys no request would be sent, so the endpoint would never ask for others.
+    return keys && headerProblem(keys.accessKeyId + keys.region) === undefined ? keys : undefined;
   } catch {
     return undefined;
   }

@@ -1,5 +1,6 @@
 // What stands between a person and the region: another tab that has it, or keys that it asks for.
 import { useState } from 'preact/hooks';
+import { headerProblem } from '../../backend/signature.js';
 import { Field } from '../../parts/field.js';
 import { connect, type Failure, failure, keysWanted, signWith, storedKeys, unavailable } from '../../state/connection.js';
 import './obstacle.css';
@@ -60,9 +61,10 @@ function KeysForm({ reason }: { reason: string }) {
   const [accessKeyId, setAccessKeyId] = useState(stored?.accessKeyId ?? '');
   const [secretAccessKey, setSecretAccessKey] = useState('');
   const [region, setRegion] = useState(stored?.region ?? 'local-1');
+  const [idProblem, regionProblem] = [headerProblem(accessKeyId), headerProblem(region)];
   const sign = (event: SubmitEvent) => {
     event.preventDefault();
-    void signWith({ accessKeyId, secretAccessKey, region });
+    if ((idProblem ?? regionProblem) === undefined) void signWith({ accessKeyId, secretAccessKey, region });
   };
   const input = (value: string, set: (value: string) => void) => ({
     required: true,
@@ -75,18 +77,25 @@ function KeysForm({ reason }: { reason: string }) {
     <form class="obstacle" onSubmit={sign}>
       <h1>This endpoint requires an access key</h1>
       <p>It accepts only signed requests. The key is kept in this tab until you close it.</p>
-      <Field label="Access key ID">
-        <input {...input(accessKeyId, setAccessKeyId)} />
+      <Field label="Access key ID" problem={idProblem}>
+        <input {...input(accessKeyId, setAccessKeyId)} aria-invalid={idProblem !== undefined} />
       </Field>
       <Field label="Secret access key" problem={reason === '' ? undefined : reason}>
         <input type="password" {...input(secretAccessKey, setSecretAccessKey)} aria-invalid={reason !== ''} />
       </Field>
-      <Field label="Region">
-        <input {...input(region, setRegion)} />
+      <Field label="Region" problem={regionProblem}>
+        <input {...input(region, setRegion)} aria-invalid={regionProblem !== undefined} />
       </Field>
-      <button type="submit" class="main">
-        Connect
-      </button>
+      <div class="row">
+        <button type="submit" class="main">
+          Connect
+        </button>
+        {stored !== undefined && reason === '' && (
+          <button type="button" onClick={() => void connect('endpoint')}>
+            Cancel
+          </button>
+        )}
+      </div>
     </form>
   );
 }
