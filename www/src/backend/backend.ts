@@ -42,6 +42,9 @@ export class UnavailableError extends Error {}
 /** The methods of `db.metrics` that the page calls. */
 export type MeasuredMethod = 'get' | 'heat' | 'replay';
 
+/** The requests to Application Auto Scaling that register a resource's targets and policies. */
+export type SavedScaling = readonly (readonly [operation: string, input: object])[];
+
 /** Where the page's requests go. */
 export interface Backend {
   /** The console's own database, `snowglobe serve`, an application's database in its page, or the target of `snowglobe console`. */
@@ -71,6 +74,9 @@ export interface Backend {
   control(method: string, ...given: readonly unknown[]): Promise<unknown>;
   /** Calls `db.autoscale()`. An endpoint that moves no capacity refuses that. */
   autoscale(options: AutoscaleOptions): Promise<Autoscaling>;
+  /** Only on a server, where SDKs can set more than `autoscale()` reports, such as cooldowns. */
+  saveScaling?(table: string, index: string | undefined): Promise<SavedScaling>;
+  restoreScaling?(saved: SavedScaling): Promise<void>;
   /** Calls `db.status()`. */
   status(): Promise<DatabaseStatus>;
   /** Calls `db.metrics.requests()`. */

@@ -1,11 +1,11 @@
 import type { AutoscaleOptions, Autoscaling, DatabaseStatus, RequestLogPage } from 'snowglobe';
-import { type Backend, type Document, type Item, type MeasuredMethod, ServiceError } from './backend.js';
+import { type Backend, type Document, type Item, type MeasuredMethod, type SavedScaling, ServiceError } from './backend.js';
 import type { ClusterWatcher } from './cluster.js';
 import { answer, headersOf, UNSIGNED } from './exchange.js';
 import { ALL_FEATURES } from './features.js';
 import { formatJson } from './json.js';
 import { type Keys, signed } from './signature.js';
-import { readEvents, watchByFetch, watchStream } from './stream.js';
+import { readEvents, watchByFetch, watchStream, watchWithProbes } from './stream.js';
 
 /** Makes the endpoint omit its HTTP Basic challenge, for which the browser would open a password dialog. The page has its own form. */
 const NO_CHALLENGE = { 'x-requested-with': 'fetch' };
@@ -94,10 +94,24 @@ export class EndpointBackend implements Backend {
 
   async autoscale(options: AutoscaleOptions): Promise<Autoscaling> {
     const { autoscaleBy } = await import('./scaling.js');
-    const send = (headers: Record<string, string>, body: string) =>
-      fetch(this.#origin, { method: 'POST', headers: { ...headers, ...this.#basic() }, body });
-    return autoscaleBy(send, options);
+    return autoscaleBy(this.#callScaling, options);
   }
+
+  async saveScaling(table: string, index: string | undefined): Promise<SavedScaling> {
+    const { registrationsOf } = await import('./scaling.js');
+    return registrationsOf(this.#callScaling, table, index);
+  }
+
+  async restoreScaling(saved: SavedScaling): Promise<void> {
+    for (const [operation, input] of saved) await this.#callScaling(operation, input);
+  }
+
+  readonly #callScaling = async (operation: string, input: object): Promise<Document> => {
+    const headers = { 'content-type': 'application/x-amz-json-1.1', 'x-amz-target': `AnyScaleFrontendService.${operation}` };
+    const request = { method: 'POST', headers: { ...headers, ...this.#basic() }, body: JSON.stringify(input) };
+    const response = await fetch(this.#origin, request);
+    return answer(await response.text(), response.status);
+  };
 
   /** An endpoint has stored what it has answered. */
   async settle(): Promise<void> {}
@@ -105,9 +119,10 @@ export class EndpointBackend implements Backend {
   watch(watcher: ClusterWatcher): () => void {
     const address = `${this.#origin}/_snowglobe/watch`;
     // An `EventSource` cannot send a key.
-    return isPrivate || this.#keys !== undefined
-      ? watchByFetch(address, this.#basic(), watcher)
-      : watchStream(address, watcher);
+    const watch = (inner: ClusterWatcher) =>
+      isPrivate || this.#keys !== undefined ? watchByFetch(address, this.#basic(), inner) : watchStream(address, inner);
+    const probe = () => fetch(this.#origin, { method: 'HEAD', cache: 'no-store' });
+    return watchWithProbes(watch, probe, watcher);
   }
 
   control(method: string, ...given: readonly unknown[]): Promise<unknown> {

@@ -1,7 +1,6 @@
 // Application Auto Scaling, as an endpoint answers it to AWS's clients. It is loaded when somebody asks what moves by itself.
 import type { AutoscaleOptions, Autoscaling, KnownTarget } from 'snowglobe';
-import type { Document } from './backend.js';
-import { answer } from './exchange.js';
+import type { Document, SavedScaling } from './backend.js';
 
 const ACCESSES = ['read', 'write'] as const;
 type Access = (typeof ACCESSES)[number];
@@ -13,17 +12,11 @@ interface Place {
   readonly ScalableDimension: string;
 }
 
-/** Does what `db.autoscale()` does. `send` posts a request with these headers and this body to the endpoint. */
-export async function autoscaleBy(
-  send: (headers: Record<string, string>, body: string) => Promise<Response>,
-  { TableName, IndexName, ...changes }: AutoscaleOptions,
-): Promise<Autoscaling> {
-  const call = async (operation: string, input: object): Promise<Document> => {
-    const headers = { 'content-type': 'application/x-amz-json-1.1', 'x-amz-target': `AnyScaleFrontendService.${operation}` };
-    const response = await send(headers, JSON.stringify(input));
-    return answer(await response.text(), response.status);
-  };
-  const ResourceId = IndexName === undefined ? `table/${TableName}` : `table/${TableName}/index/${IndexName}`;
+type Call = (operation: string, input: object) => Promise<Document>;
+
+/** Does what `db.autoscale()` does. `call` calls an operation of the service. */
+export async function autoscaleBy(call: Call, { TableName, IndexName, ...changes }: AutoscaleOptions): Promise<Autoscaling> {
+  const ResourceId = resourceIdOf(TableName, IndexName);
   const kind = IndexName === undefined ? 'table' : 'index';
   const placeOf = (access: Access): Place => ({
     ServiceNamespace: 'dynamodb',
@@ -48,15 +41,11 @@ export async function autoscaleBy(
       TargetTrackingScalingPolicyConfiguration: { TargetValue: change.target ?? 70 },
     });
   }
-  const asked = { ServiceNamespace: 'dynamodb' };
-  const [{ ScalableTargets }, { ScalingPolicies }] = await Promise.all([
-    call('DescribeScalableTargets', { ...asked, ResourceIds: [ResourceId] }),
-    call('DescribeScalingPolicies', { ...asked, ResourceId }),
-  ]);
+  const { targets, policies } = await describe(call, ResourceId);
   const found = ACCESSES.map((access): [Access, KnownTarget | undefined] => {
     const isOf = ({ ScalableDimension }: Place) => ScalableDimension === placeOf(access).ScalableDimension;
-    const target = (ScalableTargets as readonly Target[]).find(isOf);
-    const policy = (ScalingPolicies as readonly Policy[]).find(isOf);
+    const target = targets.find(isOf);
+    const policy = policies.find(isOf);
     if (target === undefined || policy === undefined) return [access, undefined];
     const { MinCapacity: min, MaxCapacity: max } = target;
     return [access, { min, max, target: policy.TargetTrackingScalingPolicyConfiguration.TargetValue }];
@@ -64,12 +53,50 @@ export async function autoscaleBy(
   return Object.fromEntries(found.filter(([, target]) => target !== undefined));
 }
 
+/** The requests that register the targets and policies of a table or an index again, with all their settings. */
+export async function registrationsOf(call: Call, TableName: string, IndexName: string | undefined): Promise<SavedScaling> {
+  const { targets, policies } = await describe(call, resourceIdOf(TableName, IndexName));
+  const placeOf = ({ ServiceNamespace, ResourceId, ScalableDimension }: Place) => ({
+    ServiceNamespace,
+    ResourceId,
+    ScalableDimension,
+  });
+  return [
+    ...targets.map((target) => {
+      const { MinCapacity, MaxCapacity, SuspendedState } = target;
+      return ['RegisterScalableTarget', { ...placeOf(target), MinCapacity, MaxCapacity, SuspendedState }] as const;
+    }),
+    ...policies.map((policy) => {
+      const { PolicyName, PolicyType, TargetTrackingScalingPolicyConfiguration } = policy;
+      return [
+        'PutScalingPolicy',
+        { ...placeOf(policy), PolicyName, PolicyType, TargetTrackingScalingPolicyConfiguration },
+      ] as const;
+    }),
+  ];
+}
+
+function resourceIdOf(TableName: string, IndexName: string | undefined): string {
+  return IndexName === undefined ? `table/${TableName}` : `table/${TableName}/index/${IndexName}`;
+}
+
+async function describe(call: Call, ResourceId: string) {
+  const asked = { ServiceNamespace: 'dynamodb' };
+  const [{ ScalableTargets }, { ScalingPolicies }] = await Promise.all([
+    call('DescribeScalableTargets', { ...asked, ResourceIds: [ResourceId] }),
+    call('DescribeScalingPolicies', { ...asked, ResourceId }),
+  ]);
+  return { targets: ScalableTargets as readonly Target[], policies: ScalingPolicies as readonly Policy[] };
+}
+
 interface Target extends Place {
+  readonly SuspendedState?: object;
   readonly MinCapacity: number;
   readonly MaxCapacity: number;
 }
 
 interface Policy extends Place {
   readonly PolicyName: string;
+  readonly PolicyType: string;
   readonly TargetTrackingScalingPolicyConfiguration: { readonly TargetValue: number };
 }

@@ -4,6 +4,54 @@ import type { ClusterView, ClusterWatcher } from './cluster.js';
 /** A browser tries again by itself where the connection broke, but not where the endpoint refused. */
 const AGAIN_MS = 2_000;
 const NO_ANSWER = 'The endpoint is not responding.';
+/** After so long without a view, the endpoint is probed, and has so long to respond. */
+const IDLE_MS = 3_000;
+const PROBE_MS = 5_000;
+
+/** Also reports an endpoint that keeps its stream open without responding, as a suspended process does. An idle one sends no views either. */
+export function watchWithProbes(
+  watch: (watcher: ClusterWatcher) => () => void,
+  probe: () => Promise<unknown>,
+  { onView, onTrouble }: ClusterWatcher,
+): () => void {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const schedule = (task: () => void, ms: number) => {
+    clearTimeout(timer);
+    timer = setTimeout(task, ms);
+    return timer;
+  };
+  const check = () => {
+    // The first view of a new stream ends the trouble, even if nothing has changed.
+    const deadline = schedule(() => {
+      stop();
+      onTrouble(NO_ANSWER);
+      stop = watch(watcher);
+    }, PROBE_MS);
+    probe().then(
+      () => timer === deadline && schedule(check, IDLE_MS),
+      () => undefined,
+    );
+  };
+  const cancel = () => {
+    clearTimeout(timer);
+    timer = undefined;
+  };
+  const watcher: ClusterWatcher = {
+    onView: (view) => {
+      schedule(check, IDLE_MS);
+      onView(view);
+    },
+    onTrouble: (reason) => {
+      cancel();
+      onTrouble(reason);
+    },
+  };
+  let stop = watch(watcher);
+  return () => {
+    cancel();
+    stop();
+  };
+}
 
 /** Tells what the endpoint sends, until the returned function is called. */
 export function watchStream(address: string, { onView, onTrouble }: ClusterWatcher): () => void {

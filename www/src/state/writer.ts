@@ -1,6 +1,6 @@
 // The only way to write to the database. The undo history creates one writer for each action, so no write can bypass it.
 import type { AutoscaleOptions } from 'snowglobe';
-import { type Backend, type Document, ServiceError } from '../backend/backend.js';
+import { type Backend, type Document, type SavedScaling, ServiceError } from '../backend/backend.js';
 import { sentenceOf } from './notices.js';
 import { isRead, send, withDeadline } from './requests.js';
 
@@ -35,6 +35,10 @@ export class Writer {
 
   async autoscale(options: AutoscaleOptions): Promise<void> {
     await this.#track(withDeadline(this.region, () => this.region.autoscale(options)));
+  }
+
+  async restoreScaling(saved: SavedScaling): Promise<void> {
+    await this.#track(withDeadline(this.region, async () => this.region.restoreScaling?.(saved)));
   }
 
   async flush(): Promise<void> {

@@ -79,7 +79,8 @@ class Reversal {
     try {
       await forEach([...this.#pending], read);
       const unchanged: ItemWrite[] = [];
-      for (const [write, now] of current) {
+      for (const write of this.#pending) {
+        const now = current.get(write);
         if (this.#isSame(now, write.after)) unchanged.push(write);
         // A write or an earlier attempt that was not confirmed.
         else if (this.#isSame(now, write.before)) this.#pending.delete(write);

@@ -1,8 +1,8 @@
 // Undoes the deletion of a table or an index: creates it again, and then restores the settings that were deleted with it.
-import { type Backend, type Document, ServiceError } from '../../backend/backend.js';
+import { type Backend, type Document, isRefusal, ServiceError } from '../../backend/backend.js';
 import type { TableDescription } from '../../data/table.js';
 import { sentenceOf } from '../../state/notices.js';
-import { call } from '../../state/requests.js';
+import { call, withDeadline } from '../../state/requests.js';
 import { readTable } from '../../state/tables.js';
 import type { Undo } from '../../state/undo-history.js';
 import { isRejection, type Writer } from '../../state/writer.js';
@@ -26,20 +26,38 @@ export async function scalingAndInsightsOf(
 ): Promise<readonly Setting[]> {
   const of = { TableName, ...(IndexName !== undefined && { IndexName }) };
   const suffix = IndexName === undefined ? '' : ` of ${IndexName}`;
-  const [{ read, write }, { ContributorInsightsStatus, ContributorInsightsMode }] = await Promise.all([
-    scalingOf(region, TableName, IndexName),
+  const [scaling, { ContributorInsightsStatus, ContributorInsightsMode }] = await Promise.all([
+    scalingSetting(region, TableName, IndexName, `Auto scaling${suffix}`),
     known(call('DescribeContributorInsights', of, region), {}),
   ]);
   const insights = { ...of, ContributorInsightsAction: 'ENABLE', ContributorInsightsMode };
-  // Only Snowglobe's own server and database tell the console of their policies.
-  const mayHaveUnknownPolicies = !region.features.metrics && Boolean(ProvisionedThroughput?.ReadCapacityUnits);
   const settings: (Setting | false | undefined)[] = [
-    (read ?? write) && { name: `Auto scaling${suffix}`, restore: (writer) => writer.autoscale({ ...of, read, write }) },
-    mayHaveUnknownPolicies && { name: `Auto scaling${suffix}, if it had any` },
+    // An on-demand table can have policies too, but they have no effect.
+    (scaling?.restore !== undefined || Boolean(ProvisionedThroughput?.ReadCapacityUnits)) && scaling,
     ContributorInsightsStatus === 'ENABLED' &&
       settingBy(`Contributor Insights${suffix}`, 'UpdateContributorInsights', insights),
   ];
   return settings.filter((setting) => !!setting);
+}
+
+async function scalingSetting(
+  region: Backend,
+  TableName: string,
+  IndexName: string | undefined,
+  name: string,
+): Promise<Setting | undefined> {
+  const unreadable = { name: `${name}, if it had any` };
+  if (!region.features.metrics) return unreadable;
+  try {
+    const saved = await withDeadline(region, async () => region.saveScaling?.(TableName, IndexName));
+    if (saved !== undefined)
+      return saved.length === 0 ? undefined : { name, restore: (writer) => writer.restoreScaling(saved) };
+  } catch (error) {
+    if (!isRejection(error)) throw error;
+    return isRefusal(error, 'AccessDeniedException') ? unreadable : undefined;
+  }
+  const { read, write } = await scalingOf(region, TableName, IndexName);
+  return (read ?? write) && { name, restore: (writer) => writer.autoscale({ TableName, IndexName, read, write }) };
 }
 
 interface Recreation {

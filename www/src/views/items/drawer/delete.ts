@@ -62,11 +62,16 @@ async function deleteAll(writer: Writer, table: TableDescription, keys: readonly
   if (problem !== undefined) return { text: `${part}, then failed: ${problem}`, isProblem: true, undo };
   if (writer.isCancelled && deleted.length < keys.length) return { text: part, undo };
   if (deleted.length === 0) return { text: 'No items deleted: they no longer exist', undo };
-  const names = itemsWords(table, deleted);
+  const places = new Map(keys.map((key, place) => [idOf(table, key), place]));
+  const placeOf = (item: Item) => places.get(idOf(table, item)) ?? 0;
+  const names = itemsWords(
+    table,
+    deleted.toSorted((one, other) => placeOf(one) - placeOf(other)),
+  );
   return { text: deleted.length === 1 ? `Deleted ${names}` : `Deleted ${amount(deleted.length, 'item')}: ${names}`, undo };
 }
 
-/** The items that still exist, in the order of the rows. */
+/** The items that still exist. */
 async function readItems({ region }: Writer, table: TableDescription, rows: readonly Item[]): Promise<readonly Item[]> {
   const items: Item[] = [];
   let RequestItems: Document = { [table.TableName]: { Keys: rows.map((row) => keyOf(table, row)), ConsistentRead: true } };
@@ -75,6 +80,5 @@ async function readItems({ region }: Writer, table: TableDescription, rows: read
     items.push(...Object.values(output['Responses'] as Record<string, Item[]>).flat());
     RequestItems = (output['UnprocessedKeys'] ?? {}) as Document;
   }
-  const places = new Map(rows.map((row, place) => [idOf(table, row), place]));
-  return items.sort((one, other) => (places.get(idOf(table, one)) ?? 0) - (places.get(idOf(table, other)) ?? 0));
+  return items;
 }
