@@ -1,13 +1,14 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The package's public surface. An entry per host says where the wasm module is and re-exports this.
-import { lazyModule } from './api/lazy-modules.js';
+
 import { isWorkerd } from './base/workerd.js';
 import { installEngine } from './database/engine/engine.js';
 import { instantiate } from './database/engine/wasm.js';
+import { platform } from './deployments/platform.js';
 import './api/reactivity.js';
 
 installEngine(async () => {
-  const instance = await instantiate(isWorkerd ? (await lazyModule('storing')).TerminationGuard : undefined);
+  const instance = await instantiate(isWorkerd ? (await platform.features.termination?.())?.TerminationGuard : undefined);
   const { glue, termination } = instance;
   return {
     Engine: glue.Engine,
@@ -23,7 +24,6 @@ installEngine(async () => {
   };
 }, isWorkerd);
 
-export type { SalvageReport, StorageJob, StorageProblem, StorageStats } from './api/maintenance.js';
 export { type PostgresClient, PostgresStorage, type PostgresStorageOptions } from './api/postgres-storage.js';
 export { Regions } from './api/regions.js';
 export type { SnapshotOptions } from './api/snapshot-writer.js';
@@ -86,6 +86,7 @@ export type {
   TypedGetInput,
   TypedQueryInput,
 } from './database/client/typed-client.js';
+export type { SalvageReport, StorageJob, StorageProblem, StorageStats } from './database/engine/maintenance.js';
 export type { Loss as SalvageLoss } from './database/engine/stored-format.js';
 export type {
   ArchiveOptions,

@@ -49,16 +49,19 @@ const CHUNKS = {
   index: ['index.js', 'entries/core/index.js'],
   kv: ['integrations/kv/kv.js'],
   'cloudflare-client': ['integrations/cloudflare/client.js'],
-  'life-cycle': ['api/life-cycle.js'],
-  storing: ['api/open-persistent.js'],
+  owner: ['deployments/owner.js', 'deployments/directory.js'],
   encryption: ['database/storage/encryption/encrypted-storage.js'],
-  tabs: ['api/tabs-module.js'],
-  followers: ['api/followers.js'],
-  unowned: ['api/unowned-module.js'],
+  election: ['hosts/browser/tabs/tab.js', 'hosts/remote/connection.js'],
+  tabs: ['deployments/tabs.js', 'deployments/browser-storage.js'],
+  // After the chunks that pages need, because it imports Node's modules.
+  followers: ['deployments/followers.js'],
+  object: ['deployments/object.js', 'database/engine/termination.js'],
+  shared: ['deployments/shared.js', 'deployments/joint-opening.js', 'hosts/object-stores/postgres.js'],
+  'read-only': ['deployments/read-only.js', 'deployments/salvage/salvage.js'],
   template: ['database/template/template.js'],
-  transfers: ['api/transfers-module.js'],
-  archive: ['api/archive-module.js'],
-  regions: ['emulator/regions/joined-regions.js'],
+  transfers: ['deployments/transfers.js'],
+  archive: ['deployments/archive/archive.js', 'deployments/archive/restore.js'],
+  regions: ['deployments/regions.js'],
 };
 /** A Worker that is only a client gets no other chunk than these and `base`, which has the modules that they share with any other. */
 const CLIENTS = ['kv', 'cloudflare-client'];

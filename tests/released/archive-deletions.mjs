@@ -17,7 +17,7 @@ const { TableName } = ID_TABLE;
 const [checkout, version] = process.argv.slice(2);
 const load = (path) => import(pathToFileURL(resolve(checkout, path)).href);
 const { Snowglobe } = await load('target/js/entries/node.js');
-const { openBucket } = await load('target/js/api/archive-bucket.js');
+const { openBucket } = await load('target/js/deployments/archive/bucket.js');
 const { historiesOf } = await load('target/js/database/archive/histories.js');
 const { prune, removeHistory } = await load('target/js/database/archive/retention.js');
 

@@ -50,7 +50,7 @@ async function put(opening, id, then) {
 
 async function write(Released) {
   const { Snowglobe } = await load('entries/node.js');
-  const { openBucket } = await load('api/archive-bucket.js');
+  const { openBucket } = await load('deployments/archive/bucket.js');
   const { chooseHistory, historiesOf } = await load('database/archive/histories.js');
   const { recordName } = await load('database/archive/names.js');
   const histories = (at) => historiesOf(openBucket(at('').archive.storage), 'shop', { keys: [KEY] });

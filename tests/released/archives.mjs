@@ -7,7 +7,7 @@ import { itemOf, PLAIN, range, TableName } from '../js/cloudflare/spread-support
 import { load } from '../js/support/compiled.mjs';
 
 const { engineModule } = await load('database/engine/engine.js');
-const { openBucket } = await load('api/archive-bucket.js');
+const { openBucket } = await load('deployments/archive/bucket.js');
 const { CutReader } = await load('database/archive/cut-reader.js');
 const { findRestorePoint } = await load('database/archive/discovery.js');
 

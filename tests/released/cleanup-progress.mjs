@@ -6,7 +6,7 @@ import { currentBuild } from '../js/cloudflare/simulated-isolate.mjs';
 import { SimulatedObject } from '../js/cloudflare/simulated-object.mjs';
 import { load } from '../js/support/compiled.mjs';
 
-const { DurableObjectStorage, Snowglobe } = await load('index.js');
+const { DurableObjectStorage, Snowglobe } = await load('entries/node.js');
 const { ID_TABLE } = await import('../support/storage.mjs');
 
 export const CLEANUP_PROGRESS = fileURLToPath(new URL('cleanup-progress.json', import.meta.url));

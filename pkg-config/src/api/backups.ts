@@ -7,12 +7,12 @@ import { jsonCaller } from '../database/client/caller.js';
 import type { BackupEngine, BackupJob } from '../database/engine/backup-jobs.js';
 import type { Session } from '../database/engine/session.js';
 import type { Settings } from '../database/options/options.js';
-import { lazyModule } from './lazy-modules.js';
-import { failTransfer, transferHost } from './transfers.js';
+import { loadFeature } from '../deployments/platform.js';
+import { failTransfer } from './transfers.js';
 
 /** On a single owner or a root. Returns false if the name is taken. */
 export async function restoreTable(session: Session, settings: Settings, request: TableRequest): Promise<boolean> {
-  const { restoresOf } = await lazyModule('archive');
+  const { restoresOf } = await loadFeature('archive');
   try {
     await restoresOf(session, settings).restoreTable(request);
     return true;
@@ -38,12 +38,12 @@ export function runBackups(session: Session, settings: Settings, database: Archi
     ...database,
     describeTable: (name) => describeTable(session, name),
     runExport: (job, read) =>
-      lazyModule('transfers').then(
-        ({ runExport }) => runExport(transferHost(session, settings), job, read),
+      loadFeature('transfers').then(
+        ({ runExport, transferHost }) => runExport(transferHost(session, settings), job, read),
         (error) => failTransfer(session, job.id, error),
       ),
   };
-  const run = async (job: BackupJob) => new (await lazyModule('archive')).ArchiveOperation(session, host).run(job);
+  const run = async (job: BackupJob) => new (await loadFeature('archive')).ArchiveOperation(session, host).run(job);
   const take = () => (session.isOpen ? session.use((engine) => (engine as BackupEngine).takeBackupJob()) : undefined);
   session.onBackupJob = () => {
     for (let job = take(); job !== undefined; job = take()) void session.track(run(job));
@@ -56,7 +56,7 @@ export function runLocalBackups(session: Session, settings: Settings): void {
   const shipper = session.persistence?.shipper;
   if (shipper === undefined || settings.archiveHost !== undefined) return;
   runBackups(session, settings, {
-    archive: async () => (await lazyModule('archive')).shippedArchive(shipper),
+    archive: async () => (await loadFeature('archive')).shippedArchive(shipper),
     flush: async () => ({ time: session.time(), positions: [await shipper.flush()] }),
     restoreTable: (request) => restoreTable(session, settings, request),
   });

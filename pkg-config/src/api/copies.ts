@@ -16,8 +16,8 @@ import type { Session } from '../database/engine/session.js';
 import { isPausedBy, TEMPLATE_TTL, templateTtl } from '../database/engine/template-ttl.js';
 import type { LocalDatabase } from '../database/owner/local-database.js';
 import { Positions } from '../database/streams/positions.js';
-import { inMemory } from './open.js';
-import { preamblesOf } from './snapshot-preamble.js';
+import { inMemory } from '../deployments/deployment.js';
+import { preamblesOf } from '../deployments/snapshot-preamble.js';
 
 export interface Copy {
   readonly local: LocalDatabase;

@@ -16,10 +16,11 @@ import { type Around, worldOf } from '../database/engine/test-hook.js';
 import { hasSchema } from '../database/options/options.js';
 import type { StreamSubscription } from '../database/streams/subscription.js';
 import type { Port } from '../hosts/remote/transport.js';
-import { lazyModule } from './lazy-modules.js';
+import { migrateRestored } from './life-cycle.js';
 import { type ControlObjects, missingControls } from './missing-controls.js';
 import type { SnapshotOptions } from './snapshot-writer.js';
 import type { OpenOptions, Snowglobe } from './snowglobe.js';
+import { openingStatus } from './status/status.js';
 
 const DEADLOCK = 'Inside upgrade, use its first argument: requests on the handle wait until the upgrade has ended';
 const DEADLOCK_WARNING_MS = 5_000;
@@ -79,7 +80,7 @@ export class LazyDatabase extends Handle<Snowglobe> {
       const queued = channel.invoke((db) => db.status());
       if (channel.opened !== undefined && !restored) return queued;
       queued.catch(() => {});
-      return (await lazyModule('storing')).openingStatus(queued, options?.name ?? 'snowglobe');
+      return openingStatus(queued, options?.name ?? 'snowglobe');
     };
     Object.assign(this, { status });
     this.streams = {
@@ -105,7 +106,7 @@ export class LazyDatabase extends Handle<Snowglobe> {
   /** Later calls wait for the schema, as they do during the opening. */
   private followRollback(db: Snowglobe): void {
     if (!hasSchema(db['settings'])) return;
-    this.channel.preparation = async () => (await lazyModule('storing')).migrateRestored(db['handle'], db['settings']);
+    this.channel.preparation = () => migrateRestored(db['handle'], db['settings']);
   }
 
   /** For the methods that have a synchronous result. */

@@ -1,4 +1,4 @@
-// Opens a database with its schema, and registers it for upgrades and deletion. A database in memory loads this without the storage code.
+// Opens a database with its schema, and registers it for upgrades and deletion.
 
 import { isVirtual } from '../base/clock.js';
 import { isCore, isPageBuild } from '../base/edition.js';
@@ -8,15 +8,12 @@ import { newerVersionError } from '../database/engine/schema-version.js';
 import { hasSchema, masterKeys, type Settings } from '../database/options/options.js';
 import { rejectMissingFeatures } from '../database/template/core-support.js';
 import { declaredTtlOf, storePauses } from '../database/template/ttl.js';
+import type { DatabaseHandle } from '../deployments/deployment.js';
+import { CLOSE_REPLICAS, Location, outdate } from '../deployments/locations.js';
+import { loadFeature } from '../deployments/platform.js';
 import { missingKeyError } from '../hosts/browser/tabs/options.js';
-import { lazyModule } from './lazy-modules.js';
-import { Location, outdate } from './locations.js';
 import { migrate, readTemplate } from './migration.js';
-import type { DatabaseHandle } from './open.js';
 import { OpeningProgress } from './opening-progress.js';
-
-/** A replica always belongs to `snowglobe/core`, whose open databases a deletion by `snowglobe` does not know. Browsers notify their tabs. */
-export const CLOSE_REPLICAS = 'snowglobe.closeReplicas';
 
 const closeForDeletion = (settings: Settings) =>
   Location.use(settings, true, async (location) => location?.closeOutdated(null));
@@ -113,7 +110,7 @@ function resumeRestores(settings: Settings, { opened: { backend } }: DatabaseHan
     if (session === known || session?.isOpen !== true) return undefined;
     known = session;
     if (session.use(storedJobs).length === 0) return undefined;
-    return lazyModule('archive').then(({ restoresOf }) => restoresOf(session, settings).resume());
+    return loadFeature('archive').then(({ restoresOf }) => restoresOf(session, settings).resume());
   };
   // An owner with an archive has loaded the script. Otherwise that can fail, and must fail the opening.
   if (settings.archive === undefined) return resume();

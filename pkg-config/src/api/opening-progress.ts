@@ -2,10 +2,10 @@
 
 import type { DescribeTableOutput } from '../base/types/api.js';
 import type { Backend } from '../database/engine/backend.js';
+import { storageStats } from '../database/engine/maintenance.js';
 import type { ProgressHandler } from '../database/options/options.js';
 import type { Call } from '../database/template/create.js';
 import type { TableDefinition } from '../database/template/definition.js';
-import { storageStats } from './maintenance.js';
 
 export class OpeningProgress {
   #done = 0;

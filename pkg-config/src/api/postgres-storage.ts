@@ -5,10 +5,10 @@ import { isPageBuild } from '../base/edition.js';
 import { missingFeature } from '../base/missing-feature.js';
 import type { StorageAdapter, StorageOperation } from '../database/storage/adapter.js';
 import { chainedStores } from '../database/storage/chained-store.js';
+import { loadFeature } from '../deployments/platform.js';
 import { setStoreIdentity } from '../hosts/object-stores/object-store.js';
 import type { PostgresTable } from '../hosts/object-stores/postgres.js';
 import type { Driver } from '../hosts/object-stores/postgres-driver.js';
-import { lazyModule } from './lazy-modules.js';
 
 /** A `Pool` or a connected `Client` of `pg`, the `sql` function of postgres.js, or an object with the same method. */
 export type PostgresClient =
@@ -108,7 +108,7 @@ export class PostgresStorage implements StorageAdapter {
 
   async #load(): Promise<PostgresTable> {
     if (this.#table) return this.#table;
-    const { PostgresTable } = await lazyModule('unowned');
+    const { PostgresTable } = await loadFeature('postgres');
     this.#table ??= new PostgresTable(this.#client, this.#schema);
     return this.#table;
   }

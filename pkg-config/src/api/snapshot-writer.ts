@@ -6,9 +6,9 @@ import type { Session } from '../database/engine/session.js';
 import { checkedKeys, type Settings } from '../database/options/options.js';
 import type { EncryptionKey, MasterKey } from '../database/storage/encryption/encrypted-storage.js';
 import { earlierOwnerError, isEncryptedSnapshot } from '../database/storage/encryption/snapshot-header.js';
+import { isInMemory, type OpenDatabase } from '../deployments/deployment.js';
+import { loadFeature } from '../deployments/platform.js';
 import { beginSnapshot, collected, type SnapshotChunks } from './copies.js';
-import { lazyModule } from './lazy-modules.js';
-import { isInMemory, type OpenDatabase } from './open.js';
 
 /** The options of {@link Snowglobe.snapshot} and {@link Snowglobe.snapshotStream}. */
 export interface SnapshotOptions {
@@ -52,7 +52,7 @@ function encrypted(plain: SnapshotChunks, key: MasterKey): SnapshotChunks {
   let chunks: AsyncIterator<Uint8Array, void> | undefined;
   return {
     async next() {
-      chunks ??= (await lazyModule('encryption')).encryptSnapshot(source, key);
+      chunks ??= (await loadFeature('encryption')).encryptSnapshot(source, key);
       return (await chunks.next()).value ?? new Uint8Array(0);
     },
     end: plain.end,

@@ -32,6 +32,15 @@ import type { TableTypes, TypedDocumentClient } from '../database/client/typed-c
 import type { Backend } from '../database/engine/backend.js';
 import type { Controls } from '../database/engine/control.js';
 import { type Engine, engineModule } from '../database/engine/engine.js';
+import {
+  compact,
+  dropClosedStreams,
+  type SalvageReport,
+  type StorageProblem,
+  type StorageStats,
+  storageStats,
+  verify,
+} from '../database/engine/maintenance.js';
 import { schemaVersion } from '../database/engine/schema-version.js';
 import type { Session } from '../database/engine/session.js';
 import type { StoredEngine } from '../database/engine/stored-format.js';
@@ -47,6 +56,17 @@ import { sleep, streamsAdvanced } from '../database/streams/waits.js';
 import type { TemplateTable } from '../database/template/create.js';
 import type { Parameters } from '../database/template/open-names.js';
 import { enableTtl } from '../database/template/ttl.js';
+import {
+  type DatabaseHandle,
+  inMemory,
+  isInMemory,
+  type OpenDatabase,
+  type SnapshotSource,
+  withSession,
+} from '../deployments/deployment.js';
+import { memory } from '../deployments/memory.js';
+import { loadFeature, platform } from '../deployments/platform.js';
+import { deleteDatabase, deploymentOf, openDatabase } from '../deployments/selection.js';
 import { Cluster } from '../emulator/cluster/cluster.js';
 import { type Fault, FaultControls, Faults } from '../emulator/cluster/faults.js';
 import { type AutoscaleOptions, type Autoscaling, autoscaleRequest, autoscalingOf } from '../emulator/metrics/autoscale.js';
@@ -58,35 +78,18 @@ import { type Opening, serveOpening } from '../hosts/remote/opening-server.js';
 import { nextOwnerId } from '../hosts/remote/protocol.js';
 import { DatabaseServer, type Served } from '../hosts/remote/server.js';
 import { isPort, type Port } from '../hosts/remote/transport.js';
+import type { AllShards } from './all-shards.js';
 import { runLocalBackups } from './backups.js';
 import { type Copy, forkEngine, forkOf, inheritPauses, pastOf, plainSnapshot, shareStorage } from './copies.js';
 import { isHeldTablesQuery, readHeldTables } from './held-ttl.js';
 import { LazyDatabase } from './lazy.js';
-import { lazyModule } from './lazy-modules.js';
-import {
-  compact,
-  dropClosedStreams,
-  type SalvageReport,
-  type StorageProblem,
-  type StorageStats,
-  storageStats,
-  verify,
-} from './maintenance.js';
+import { openMigrated, register } from './life-cycle.js';
 import { coreControls } from './missing-controls.js';
-import {
-  type AllShards,
-  type DatabaseHandle,
-  inMemory,
-  isInMemory,
-  type OpenDatabase,
-  openDatabase,
-  withSession,
-} from './open.js';
 import { Regions } from './regions.js';
 import { defaultStorage, missingStorage, settingsOf } from './settings.js';
-import type { SnapshotSource } from './snapshot-reader.js';
 import { currentKey, type SnapshotOptions, snapshotBytes, snapshotStream } from './snapshot-writer.js';
 import { stalledJobWatcher } from './stalled-jobs.js';
+import { databaseStatus } from './status/status.js';
 import type { DatabaseStatus } from './status/types.js';
 import { runTransfers } from './transfers.js';
 import { rejectInUpgrade, upgradingBackends } from './upgrade-guard.js';
@@ -173,7 +176,8 @@ export class Snowglobe {
   private closing: Promise<void> | undefined;
 
   private constructor(
-    private readonly opened: OpenDatabase,
+    /** A host sets `status` if it has more to report than the backend. */
+    private readonly opened: OpenDatabase & { readonly status?: () => Promise<DatabaseStatus> },
     private readonly settings: Settings,
     private readonly shards?: AllShards,
   ) {
@@ -264,10 +268,10 @@ export class Snowglobe {
     const open = async (used = settings) => new Snowglobe(await openDatabase(used, options?.seed), settings);
     if (isInMemory(settings) && !hasSchema(settings)) return open();
     const migrated = () => Snowglobe.migrated(settings, open, false);
-    if (isPageBuild || !isWorkerd) return migrated();
-    const { openInWorker } = await lazyModule('storing');
+    if (!isWorkerd || !platform.features.jointOpening) return migrated();
+    const { openJointly } = await platform.features.jointOpening();
     const wrap = (opened: OpenDatabase) => new Snowglobe(opened, settings);
-    return (await openInWorker(settings, options, async () => (await migrated()).handle, wrap)) as Snowglobe;
+    return (await openJointly(settings, options, async () => (await migrated()).handle, wrap)) as Snowglobe;
   }
 
   /**
@@ -301,8 +305,6 @@ export class Snowglobe {
   ): Promise<Snowglobe> {
     // The module loads concurrently. If that fails, `open` reports it.
     engineModule().catch(() => {});
-    // A stored database waits for the same import as its deletion, which keeps the two in the order of their calls.
-    const { openMigrated } = await (!isPageBuild && isInMemory(settings) ? lazyModule('lifeCycle') : lazyModule('storing'));
     return (await openMigrated(settings, async (used) => (await open(used)).handle, isRestore)) as Snowglobe;
   }
 
@@ -313,9 +315,7 @@ export class Snowglobe {
    * @throws TypeError for invalid options; StorageError `busy` if another process has the directory open, or a suspended tab blocks IndexedDB
    */
   static async delete(options?: DeleteOptions): Promise<void> {
-    const settings = settingsOf(options);
-    const { deleteDatabase } = await lazyModule('storing');
-    await deleteDatabase(settings);
+    await deleteDatabase(settingsOf(options));
   }
 
   /**
@@ -327,7 +327,7 @@ export class Snowglobe {
   static async openRegions(regions: readonly string[], options: OpenOptions = {}): Promise<Regions> {
     if (isCore) throw missingFeature('Snowglobe.openRegions()');
     const given = isRecord(options) ? { ...(options as OpenOptions), [CWD]: workingDirectory() } : options;
-    const [{ openRegions }, opener] = await Promise.all([lazyModule('regions'), lazyModule('storing')]);
+    const { openRegions, ...opener } = await loadFeature('regions');
     const memberOf = (database: Snowglobe): Member<Snowglobe> => {
       const { settings, session, endpoint } = database;
       const fork = (around: Around, clock: Clock) => memberOf(database.forkForTests(around, clock));
@@ -335,7 +335,7 @@ export class Snowglobe {
     };
     const joined = await openRegions(regions, given, { ...opener, settingsOf }, (local, settings, clock) => {
       const database = new Snowglobe(withSession(local, settings, clock), settings);
-      opener.register(settings, database.handle);
+      register(settings, database.handle);
       return memberOf(database);
     });
     return new Regions(joined);
@@ -362,9 +362,11 @@ export class Snowglobe {
     // In a browser, either default would surprise: IndexedDB for a look at a backup, and memory for a recovery.
     if (options?.storage === undefined) throw missingStorage();
     if ('archive' in Object(bytes)) {
-      if (isCore || isPageBuild) throw missingFeature('archive');
-      const { restoreArchived } = await lazyModule('storing');
-      const open = async () => new Snowglobe(await restoreArchived(settings, options?.seed, bytes as ArchiveSource), settings);
+      if (isCore) throw missingFeature('archive');
+      const open = async () => {
+        const { restoreArchived } = await loadFeature('archiveRestore');
+        return new Snowglobe(await restoreArchived(settings, options?.seed, bytes as ArchiveSource), settings);
+      };
       return Snowglobe.migrated(settings, open, true);
     }
     // The bytes may come from another realm, such as a test runner's file system.
@@ -376,8 +378,8 @@ export class Snowglobe {
         : undefined;
     if (snapshot === undefined)
       throw new TypeError('Snowglobe.restore() expects the bytes that db.snapshot() returned, or a stream of them');
-    const { restoreDatabase } = await lazyModule('storing');
-    const restore = async () => new Snowglobe(await restoreDatabase(settings, options?.seed, snapshot), settings);
+    const restore = async () =>
+      new Snowglobe(await (await deploymentOf(settings, 'restore')).restore(settings, options?.seed, snapshot), settings);
     return Snowglobe.migrated(settings, restore, true);
   }
 
@@ -405,7 +407,7 @@ export class Snowglobe {
     const to = settingsOf({ ...options, name, storage, readOnly: false });
     if (isInMemory(from) || isInMemory(to))
       throw new TypeError('Snowglobe.salvage() cannot use a database in memory: set storage');
-    const { salvageDatabase, salvageInPlace } = await lazyModule('storing');
+    const { salvageDatabase, salvageInPlace } = await loadFeature('salvage');
     return inPlace ? salvageInPlace(to) : salvageDatabase(from, to);
   }
 
@@ -509,7 +511,7 @@ export class Snowglobe {
    * port closes, the protocol versions differ, or `timeoutMs` passes
    */
   static async connect(port: Port, options?: ConnectOptions): Promise<ConnectedSnowglobe> {
-    const { connect } = await lazyModule('tabs');
+    const { connect } = await loadFeature('connection');
     const connection = await connect(port, settingsOf({ storage: 'memory' }), options);
     const { backend } = connection;
     Object.assign(backend, { [REPLICA_PROBE]: async () => backend.control('database.sync', ['status'], () => {}) });
@@ -550,8 +552,7 @@ export class Snowglobe {
     };
     if ('local' in copy) return new Snowglobe(withSession(copy.local, settings, copy.clock), settings);
     const now = isCore || this.backend.hasCoreOwner ? this.backend.time() : this.cluster.describe().now;
-    const { restoreDatabase } = await lazyModule('storing');
-    const opened = await restoreDatabase(settings, undefined, copy);
+    const opened = await memory.restore(settings, undefined, copy);
     const restored = new Snowglobe({ ...opened, hasRemoteKey: this.opened.hasRemoteKey }, settings);
     if (isView) restored.session.use((engine) => engine.allowSweeps(false, []));
     else await inheritPauses(this.backend, restored.session);
@@ -649,7 +650,7 @@ export class Snowglobe {
     };
     const call = (name: string, input: unknown): Promise<object> => this.run(name, input);
     const cwd = workingDirectory();
-    const { createFrom, resolvedTemplate } = await lazyModule('template');
+    const { createFrom, resolvedTemplate } = await loadFeature('template');
     const target = { call, wait, enableTtl: (table: string, attribute: string) => enableTtl(this.backend, table, attribute) };
     return createFrom(target, { region, account }, resolvedTemplate(template, cwd), parameters);
   }
@@ -751,7 +752,6 @@ export class Snowglobe {
   async status(): Promise<DatabaseStatus> {
     const { backend, opened, settings, streams } = this;
     if (this.closing !== undefined) backend.check();
-    const { databaseStatus } = await lazyModule('storing');
     return opened.status?.() ?? databaseStatus({ opened, settings, deliveringSince: deliveringSince(streams) });
   }
 

@@ -1,8 +1,7 @@
 // Deno: a source phase import gives the compiled module and needs no --allow-read. It stands in a file of its own, since Deno
 // before 2.6 takes it for a syntax error; there the file is read.
 
-import { provideFollowers } from '../api/lazy-modules.js';
-import { provideModule } from '../index.js';
+import { provideModule } from './node.js';
 
 provideModule(async () => {
   try {
@@ -23,6 +22,4 @@ async function read() {
   }
 }
 
-provideFollowers(() => import('../api/followers.js'));
-
-export * from '../index.js';
+export * from './node.js';

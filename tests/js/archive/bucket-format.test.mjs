@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { openBucket } from '../../../target/js/api/archive-bucket.js';
 import { crc32 } from '../../../target/js/base/checksum.js';
 import { Archive } from '../../../target/js/database/archive/archive.js';
 import { findRestorePoint } from '../../../target/js/database/archive/discovery.js';
@@ -18,6 +17,7 @@ import { ShardWriter } from '../../../target/js/database/archive/shard-writer.js
 import { ArchiveValue, encodeValue } from '../../../target/js/database/archive/value.js';
 import { verifyArchive } from '../../../target/js/database/archive/verification.js';
 import { wrapKey } from '../../../target/js/database/storage/encryption/wrapped-key.js';
+import { openBucket } from '../../../target/js/deployments/archive/bucket.js';
 import { scaled } from '../../support/scale.mjs';
 import { generator } from '../support/random.mjs';
 

@@ -12,7 +12,7 @@ import { LAYOUTS, TableName, withDatabase } from '../support/layouts.mjs';
 import { generator } from '../support/random.mjs';
 import { down, Site, Snowglobe } from './shipping-support.mjs';
 
-const { openBucket } = await load('api/archive-bucket.js');
+const { openBucket } = await load('deployments/archive/bucket.js');
 const { prune } = await load('database/archive/retention.js');
 const { readState } = await load('database/archive/shipping-state.js');
 

@@ -13,7 +13,7 @@ import { codes, setUp, TableName } from './histories-support.mjs';
 import { never, Snowglobe } from './shipping-support.mjs';
 
 const { DirectoryStorage, DurableObjectStorage, S3Storage } = await load('entries/node.js');
-const { lossOf, lostDatabase } = await load('api/archive-advice.js');
+const { lossOf, lostDatabase } = await load('deployments/archive/advice.js');
 
 const KEY = new Uint8Array(32).fill(7);
 const MISSING = { reason: 'taken', message: /is missing in .*, but its archive has items/ };

@@ -12,7 +12,7 @@ import { ADD_INDEX, range, TableName, temporaryDirectory } from '../support/layo
 
 const { Snowglobe } = await load('entries/node.js');
 const { engineModule } = await load('database/engine/engine.js');
-const { openBucket } = await load('api/archive-bucket.js');
+const { openBucket } = await load('deployments/archive/bucket.js');
 const { CutReader } = await load('database/archive/cut-reader.js');
 const { findRestorePoint } = await load('database/archive/discovery.js');
 

@@ -13,12 +13,12 @@ const canary = (file, find, replace) => ({ file: `${file}.js`, find, replace });
 /** The rules whose removal must fail a seed of lease-model.test.mjs. */
 export const CANARIES = {
   'a holder responds to a challenge': canary(
-    'api/disposable/lease-keeper',
+    'deployments/archive/disposable/lease-keeper',
     'waitMs: () => 0',
     'waitMs: () => (CANARY ? Infinity : 0)',
   ),
   'a restore follows the last upload of the holder': canary(
-    'api/disposable/open',
+    'deployments/archive/disposable/open',
     'log.last?.number !== next',
     '$& && !CANARY',
   ),
@@ -33,7 +33,7 @@ const ARCHIVE_FLAG = canary('tools/cli/archive/location', 'existingArchive(locat
 for (const error of installPatches({ ...CANARIES, always: ARCHIVE_FLAG }).values()) throw error;
 export const { Snowglobe } = await load('entries/node.js');
 const { Folder } = await load('hosts/directory/folder.js');
-export const { passLeaseOn } = await load('api/disposable/lease-keeper.js');
+export const { passLeaseOn } = await load('deployments/archive/disposable/lease-keeper.js');
 const { archiveCommand } = await load('tools/cli/archive/commands.js');
 for (const module of imports) await module;
 await host.until(Snowglobe.open({ storage: 'memory' }).then((db) => db.close()));

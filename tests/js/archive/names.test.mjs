@@ -14,7 +14,7 @@ import { ID_TABLE } from '../../support/storage.mjs';
 import { load } from '../support/compiled.mjs';
 
 const { MemoryStorage, Snowglobe } = await load('entries/node.js');
-const { openBucket } = await load('api/archive-bucket.js');
+const { openBucket } = await load('deployments/archive/bucket.js');
 const { Archive } = await load('database/archive/archive.js');
 const { listArchives } = await load('database/archive/histories.js');
 const { erase } = await load('database/archive/retention.js');

@@ -9,7 +9,7 @@ import { load } from '../support/compiled.mjs';
 import { range, TableName, temporaryDirectory } from '../support/layouts.mjs';
 
 const { Snowglobe } = await load('entries/node.js');
-const { openBucket, openObjectBucket } = await load('api/archive-bucket.js');
+const { openBucket, openObjectBucket } = await load('deployments/archive/bucket.js');
 const { logKey } = await load('database/archive/layout.js');
 const { readLogs } = await load('database/archive/log-reader.js');
 const { encodeValue } = await load('database/archive/value.js');

@@ -9,7 +9,9 @@ import { load } from '../support/compiled.mjs';
 import { temporaryDirectory } from '../support/layouts.mjs';
 import { DAY_MS, Snowglobe } from './shipping-support.mjs';
 
-const { listArchives, openBucket, prune } = await load('api/archive-module.js');
+const { listArchives } = await load('database/archive/histories.js');
+const { openBucket } = await load('deployments/archive/bucket.js');
+const { prune } = await load('database/archive/retention.js');
 const { chooseHistory, historiesOf } = await load('database/archive/histories.js');
 
 const FIXTURE = JSON.parse(readFileSync(new URL('../../released/archive-deletions.json', import.meta.url)));

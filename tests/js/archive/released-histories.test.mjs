@@ -13,7 +13,8 @@ import { Snowglobe } from './shipping-support.mjs';
 
 const { DirectoryStorage } = await load('entries/node.js');
 const { historiesOf } = await load('database/archive/histories.js');
-const { listArchives, openBucket } = await load('api/archive-module.js');
+const { listArchives } = await load('database/archive/histories.js');
+const { openBucket } = await load('deployments/archive/bucket.js');
 const { listRows } = await load('tools/cli/archive/list.js');
 
 Date.now = () => WRITTEN_AT + 3_600_000 + Math.floor(performance.now());

@@ -234,7 +234,7 @@ test('a lower version, or a bucket whose reads hang, fails before anything is wr
 });
 
 test('restores take turns, also after one has failed', async () => {
-  const { inTurn } = await load('api/disposable/turns.js');
+  const { inTurn } = await load('deployments/archive/disposable/turns.js');
   let [running, peak] = [0, 0];
   const restore = async () => {
     peak = Math.max(peak, ++running);

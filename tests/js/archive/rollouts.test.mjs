@@ -10,7 +10,7 @@ import { load } from '../support/compiled.mjs';
 import { backUp, codes, incarnationOf, setUp, TableName } from './histories-support.mjs';
 import { DAY_MS } from './shipping-support.mjs';
 
-const { LeaseKeeper } = await load('api/disposable/lease-keeper.js');
+const { LeaseKeeper } = await load('deployments/archive/disposable/lease-keeper.js');
 for (const method of ['acquire', 'resume', 'attach']) mock.method(LeaseKeeper.prototype, method, async () => {});
 
 const DISPOSABLE = { restoreIfEmpty: true };

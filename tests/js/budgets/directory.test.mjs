@@ -15,6 +15,7 @@ import { Volume } from '../../support/fake-volume.mjs';
 import { NEEDS_MODULE } from '../core/support.mjs';
 import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
+import { preloadPlatform } from '../support/platform.mjs';
 import { assertWithin, countPerRequest } from './budget.mjs';
 import { metered, watchInstance } from './metered-module.mjs';
 
@@ -44,7 +45,7 @@ provideModule(() => metered(readFileSync(wasmFile)));
 const wasmCounts = watchInstance();
 const counters = () => ({ ...counts, ...wasmCounts() });
 // Virtual time would not wait for an import.
-await (await load('api/lazy-modules.js')).lazyModule('storing');
+await preloadPlatform();
 
 async function withDatabase(options, use) {
   const machine = new Machine(new Volume(), { name: 'a', isLocal: true, wait: () => host.sleep(CALL_MS) });

@@ -9,7 +9,8 @@ import { ArchivedShop, DAY_MS, restore } from './archive-support.mjs';
 import { sleep } from './simulated-object.mjs';
 import { range, SPLIT_BYTES, TableName } from './spread-support.mjs';
 
-const { openBucket, prune } = await load('api/archive-module.js');
+const { openBucket } = await load('deployments/archive/bucket.js');
+const { prune } = await load('database/archive/retention.js');
 const { Slices } = await load('integrations/cloudflare/archive/slices.js');
 const { progressOf } = await load('integrations/cloudflare/archive/rollback-guard.js');
 const { polled } = await load('integrations/cloudflare/archive/calls.js');

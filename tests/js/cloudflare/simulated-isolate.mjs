@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
+import { preloadPlatform } from '../support/platform.mjs';
 
 const outside = { setTimeout, clearTimeout };
 
@@ -47,11 +48,11 @@ async function buildOf(importModule) {
   globalThis.WebSocketPair = class {};
   await importModule('base/workerd.js').finally(() => delete globalThis.WebSocketPair);
   await importModule('entries/node.js');
-  const { lazyModule } = await importModule('api/lazy-modules.js');
   const { engineModule } = await importModule('database/engine/engine.js');
-  await Promise.all([engineModule(), ...['storing', 'template', 'encryption'].map(lazyModule)]);
-  // An earlier release lacks these.
-  await Promise.allSettled(['archive', 'lifeCycle', 'tabs', 'unowned'].map(async (name) => lazyModule(name)));
+  // 0.8.0 has no platform.
+  const { lazyModule } = await importModule('api/lazy-modules.js').catch(() => ({}));
+  const parts = ['storing', 'template', 'encryption', 'archive', 'lifeCycle', 'tabs', 'unowned'];
+  await Promise.all([engineModule(), ...(lazyModule ? parts.map(lazyModule) : [preloadPlatform(importModule)])]);
   return { ...(await importModule('integrations/cloudflare/cloudflare.js')), engineModule };
 }
 

@@ -7,7 +7,7 @@ import { load } from '../support/compiled.mjs';
 import { time } from './simulated-object.mjs';
 import { INDEXED, itemOf, PLAIN, range, Shop, SPLIT_BYTES, TableName } from './spread-support.mjs';
 
-const { DurableObjectStorage, Snowglobe } = await load('index.js');
+const { DurableObjectStorage, Snowglobe } = await load('entries/node.js');
 const { registry } = await load('hosts/durable-object/registry.js');
 
 let messages;
@@ -154,7 +154,7 @@ test('this.db reaches all shards from any of them, also after it was closed', as
   assert.deepEqual(await shop.inside(child, ({ instance }) => instance.db.verify()), []);
   const { segments, storedBytes, cachedBytes } = await shop.inside(child, ({ instance }) => instance.db.storageStats());
   assert.ok(segments >= shop.stored.length && storedBytes > 0);
-  const { storageStats } = await import('../../../target/js/api/maintenance.js');
+  const { storageStats } = await import('../../../target/js/database/engine/maintenance.js');
   const ownStats = ({ instance }) => instance.database.backend.control('database.storageStats', [], storageStats);
   const own = await Promise.all(shop.stored.map((object) => shop.inside(object, ownStats)));
   assert.equal(cachedBytes, Math.max(...own.map((stats) => stats.cachedBytes)));

@@ -33,12 +33,12 @@ const lazyFiles = (entry) => (found[entry] ??= findLazyFiles(entry));
 
 test('the entry for browsers leaves nothing to a dynamic import', async () => {
   assert.deepEqual(await lazyFiles('entries/browser.js'), []);
-  assert.ok((await lazyFiles('entries/node.js')).includes('storing'));
+  assert.ok((await lazyFiles('entries/node.js')).includes('owner'));
 });
 
 test('a Worker evaluates all code that it can use at start-up, where no CPU limit of a request can terminate it', async () => {
-  for (const folder of ['', 'core/']) assert.deepEqual(await lazyFiles(`${folder}entries/workerd.js`), ['tabs']);
-  assert.deepEqual(await lazyFiles('sync-server-workerd.js'), ['tabs']);
+  for (const folder of ['', 'core/']) assert.deepEqual(await lazyFiles(`${folder}entries/workerd.js`), []);
+  assert.deepEqual(await lazyFiles('sync-server-workerd.js'), []);
 });
 
 test('only the entries for servers reach the code of followers, and only on first use', async () => {

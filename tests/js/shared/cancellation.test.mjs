@@ -24,7 +24,7 @@ const INCREMENT = { UpdateExpression: 'ADD n :one', ExpressionAttributeValues: {
 const HANG_MS = 20_000;
 
 // Imports are real I/O, which simulated time does not wait for.
-await load('api/transfers-module.js');
+await load('deployments/transfers.js');
 await preload(await load('entries/node.js'));
 const { memory } = await (await load('database/engine/engine.js')).engineModule();
 

@@ -7,13 +7,14 @@ import { systemError, Volume } from '../../support/fake-volume.mjs';
 import { ids, NOTES, put } from '../../support/life-cycle.mjs';
 import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
+import { preloadPlatform } from '../support/platform.mjs';
 
 // Imported after the virtual timers are installed.
 const { Snowglobe } = await load('entries/node.js');
 const { Folder } = await load('hosts/directory/folder.js');
 // Virtual time would not wait for an import.
 await (await load('database/engine/engine.js')).engineModule();
-for (const name of ['storing', 'unowned']) await (await load('api/lazy-modules.js')).lazyModule(name);
+await preloadPlatform();
 
 const [ROOT, RECORD] = ['/data', '/data/JOURNAL.new'];
 const MIXED = { reason: 'damaged', message: /not those that it was closed with/ };

@@ -9,6 +9,7 @@ import { systemError, Volume } from '../../support/fake-volume.mjs';
 import { scaled } from '../../support/scale.mjs';
 import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
+import { preloadPlatform } from '../support/platform.mjs';
 import { generator } from '../support/random.mjs';
 
 // Imported after the virtual timers are installed.
@@ -19,7 +20,7 @@ const { Folder } = await load('hosts/directory/folder.js');
 const { ArchiveFolder } = await load('hosts/directory/archive-folder.js');
 // Virtual time would not wait for an import.
 await (await load('database/engine/engine.js')).engineModule();
-for (const name of ['storing', 'encryption']) await (await load('api/lazy-modules.js')).lazyModule(name);
+await preloadPlatform();
 
 const ROOT = '/srv/data';
 const { TableName } = ID_TABLE;

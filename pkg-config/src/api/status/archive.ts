@@ -1,15 +1,14 @@
 // The checks of the archive, and of restores from it.
 
-import { warnOnce } from '../../base/warn-once.js';
 import { SKEW_MS } from '../../database/archive/types.js';
 import { blockingJob, restoreStatus } from '../../database/engine/restore-state.js';
 import type { Session } from '../../database/engine/session.js';
-import type { SessionPersistence } from '../../database/engine/session-persistence.js';
 import type { ArchiveVerdict, ShippingStatus } from '../../database/engine/shipping.js';
 import type { Settings } from '../../database/options/options.js';
 import type { StorageAdapter } from '../../database/storage/adapter.js';
 import { archiveKey } from '../../database/storage/keys.js';
 import { getValue } from '../../database/storage/values.js';
+import { unarchived } from '../../deployments/unarchived.js';
 import { CHECK_TIMEOUT_MS, type Report, seconds, withTimeout } from './report.js';
 import { within } from './window.js';
 
@@ -21,9 +20,6 @@ const GAP_REPORTED_MS = DAY_MS;
 const CHECK_BUCKET = "Check the archive's bucket and its credentials. Writes continue, and uploads are retried";
 const CHOOSE_HISTORY =
   'Stop any other writer. Then restore the other history by its incarnation, or keep this one with flushArchive({ restart: true }) or --archive-restart: see docs/reference/archive.md#two-histories';
-
-/** The storages of the databases that could have an archive, and were opened without the option. */
-export const unarchived = /* @__PURE__ */ new WeakMap<SessionPersistence['hooks'], StorageAdapter>();
 
 const iso = (time: number): string => new Date(time).toISOString();
 
@@ -110,16 +106,6 @@ async function checkDropped(report: Report, storage: StorageAdapter | undefined,
   if (!storage || !(await withTimeout(CHECK_TIMEOUT_MS, getValue(storage, archiveKey(name))).catch(() => {}))) return;
   const action = 'Pass the option archive again. If this is intended, pass archive: false, or --no-archive';
   report.add('warning', 'archiveOff', 'The database had an archive, but was opened without it', action);
-}
-
-/** For an opening without the option. It is not an error, because that would stop the rollback of a release that has added it. */
-export async function warnIfDropped(storage: StorageAdapter, { name }: Settings): Promise<void> {
-  // The storage has its own deadline, and the opening does not depend on this read.
-  if (!(await getValue(storage, archiveKey(name)).catch(() => {}))) return;
-  warnOnce(
-    `the database "${name}" had an archive, but is open without it. Its writes are not backed up until it is opened with its archive, ` +
-      'which may get a gap. If the application needs none, give it archive: false, or give snowglobe serve --no-archive',
-  );
 }
 
 export function checkRestores(report: Report, session: Session): void {

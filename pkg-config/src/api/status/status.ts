@@ -2,16 +2,17 @@
 
 import { isCore, isPageBuild } from '../../base/edition.js';
 import { isFull as isFullError } from '../../base/storage-error.js';
+import { storageStats } from '../../database/engine/maintenance.js';
 import { resourcesOf } from '../../database/engine/resources.js';
 import type { Session } from '../../database/engine/session.js';
 import { damagedTables, describeJob } from '../../database/engine/storage-jobs.js';
 import { memoryWaitMs } from '../../database/options/memory-budget.js';
 import type { Settings } from '../../database/options/options.js';
 import { reasonOf } from '../../database/owner/driver.js';
+import { traitsOf } from '../../database/owner/storage-traits.js';
 import { SLOW_WRITE_MS } from '../../database/storage/write-timer.js';
 import type { TableDefinition } from '../../database/template/definition.js';
-import { storageStats } from '../maintenance.js';
-import type { OpenDatabase } from '../open.js';
+import type { OpenDatabase } from '../../deployments/deployment.js';
 import { checkArchive, checkRestores } from './archive.js';
 import { checkHeldTtl } from './held-ttl.js';
 import {
@@ -25,7 +26,7 @@ import {
   withTimeout,
 } from './report.js';
 import { checkSharedMaintenance } from './shared-maintenance.js';
-import { hostSpace, objectLayout } from './space.js';
+import { hostSpace } from './space.js';
 import { checkDrift, checkPausedTtl } from './template.js';
 import type { DatabaseStatus, ResourceUsage } from './types.js';
 
@@ -145,7 +146,7 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
   const probeBlocks = () => session.persistence!.probeBlocks();
   const trialBytes = TRIAL_BYTES + Math.min(Math.floor(report.shard.storedBytes! / 128), 7 * TRIAL_BYTES);
   const lacksRoom = async (): Promise<boolean> => {
-    const storageLayout = objectLayout(settings);
+    const storageLayout = traitsOf(settings.storage).layout?.(settings.name);
     if (storageLayout === undefined) return (await session.persistence!.hasFreeSpace(trialBytes)) === false;
     // An object is loaded for most calls of `status()`, and its writes are billed. Its size and limit are known without them.
     report.shard.storageLayout = storageLayout;

@@ -1,7 +1,8 @@
 // The result of `status()`. It is plain JSON, and travels between tabs and objects of different releases, so fields are only ever added.
+
+import type { StorageJob } from '../../database/engine/maintenance.js';
 import type { RestoreStatus } from '../../database/engine/restore-state.js';
 import type { ScheduledJob } from '../../database/jobs/status.js';
-import type { StorageJob } from '../maintenance.js';
 
 export type { RestoreStatus, ScheduledJob };
 

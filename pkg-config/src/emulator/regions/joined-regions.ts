@@ -19,7 +19,7 @@ interface Closable {
 }
 
 /** The functions that open stored databases. */
-interface Opener {
+export interface Opener {
   settingsOf(options: DatabaseOptions | undefined): Settings;
   openAlone(settings: Settings): Promise<LocalDatabase>;
   openTogether(settings: Settings, names: readonly string[], open: (storage: StorageOption) => Promise<void>): Promise<void>;

@@ -1,6 +1,7 @@
 // The entry for Node and Bun. The module lies beside this file, and is read when the first database is opened.
 
-import { provideFollowers } from '../../api/lazy-modules.js';
+import { installPlatform } from '../../deployments/platform.js';
+import { serverCore } from '../platforms/server-core.js';
 import { provideFiles } from './index.js';
 
 provideFiles({
@@ -8,6 +9,6 @@ provideFiles({
   code: () => import.meta.url,
 });
 
-provideFollowers(() => import('../../api/followers.js'));
+installPlatform(serverCore);
 
 export * from './index.js';

@@ -1,4 +1,5 @@
 import { ignoreFull, StorageError } from '../../base/storage-error.js';
+import { setTraits } from '../../database/owner/storage-traits.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
 import { GROWING_BYTES_MAX, GrowingValue } from '../../database/storage/growing-value.js';
 import { journalPrefix, journalValue, segmentName } from '../../database/storage/keys.js';
@@ -21,6 +22,7 @@ import { Fence, reservedKeys } from './indexeddb-fence.js';
 import { createInstance, INSTANCE_KEY, readInstance } from './indexeddb-instance.js';
 import { JournalReadAhead } from './indexeddb-journal.js';
 import type { SiteData } from './site-data.js';
+import { sitePersistence } from './site-persistence.js';
 
 /** A page that reloads gives up its lock a moment after the new page asks for it. */
 const LOCK_PATIENCE_MS = 3_000;
@@ -51,6 +53,7 @@ export class IndexedDbStorage implements JournalStorage {
     this.#connection = connection;
     this.#fence = fence;
     this.lock = lock;
+    setTraits(this, { hasFence: true, persistence: (...args) => sitePersistence(this.siteData, ...args) });
     if (fence.commitsBatches) this.journalPartBytes = JOURNAL_PART_BYTES;
   }
 

@@ -3,6 +3,7 @@
 
 import { clearHostTimeout, hostMicrotask, hostTimeout } from '../../base/host-timers.js';
 import { ignoreFull } from '../../base/storage-error.js';
+import { setTraits } from '../../database/owner/storage-traits.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from '../../database/storage/adapter.js';
 import { readInto } from '../../database/storage/direct-read.js';
 import type { HeldLock } from '../remote/web-lock.js';
@@ -10,6 +11,7 @@ import { emptiedError } from './indexeddb-connection.js';
 import { INSTANCE_KEY, randomInstance } from './indexeddb-instance.js';
 import { type AccessHandle, checkOpfs, OpfsFile, opfsFailure, whenUnlocked } from './opfs-file.js';
 import type { OpfsWatch } from './opfs-watch.js';
+import { sitePersistence } from './site-persistence.js';
 
 /** The module's `OpfsStore`. */
 interface Store {
@@ -58,6 +60,7 @@ export class OpfsStorage implements StorageAdapter {
     this.siteData = file.watch;
     this.#file = file;
     this.#store = store;
+    setTraits(this, { persistence: (...args) => sitePersistence(this.siteData, ...args) });
     this.#scheduleMaintenance(MAINTENANCE_DELAY_MS);
   }
 

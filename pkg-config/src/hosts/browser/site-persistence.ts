@@ -1,9 +1,18 @@
 // Persistence in a browser. Most responses come from memory, so they would outlive the site's data without a check.
 import type { ResponseKind } from '../../database/engine/session-persistence.js';
 import type { StoredEngine } from '../../database/engine/stored-format.js';
+import type { Settings } from '../../database/options/options.js';
 import { Persistence } from '../../database/owner/persistence.js';
-import type { ReadDeadline } from '../../database/storage/read-deadline.js';
+import type { PersistenceArguments } from '../../database/owner/storage-traits.js';
+import { ReadDeadline } from '../../database/storage/read-deadline.js';
+import { emptiedError } from './indexeddb-connection.js';
 import type { SiteData } from './site-data.js';
+
+export function sitePersistence(site: SiteData, settings: Settings, ...args: PersistenceArguments) {
+  const notify = args[6];
+  void site.emptied.then(() => notify({ state: 'failing', reason: 'emptied', error: emptiedError(settings.name) }));
+  return new SitePersistence(site, new ReadDeadline(settings), ...args);
+}
 
 export class SitePersistence<Engine extends StoredEngine> extends Persistence<Engine> {
   readonly #site: SiteData;

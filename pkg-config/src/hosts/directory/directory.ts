@@ -3,6 +3,7 @@ import { missingFeature } from '../../base/missing-feature.js';
 import { absolutePath } from '../../base/paths.js';
 import { Queue } from '../../base/queue.js';
 import { closeRecords } from '../../database/owner/closed-state.js';
+import { setTraits } from '../../database/owner/storage-traits.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
 import { locationId } from '../../database/storage/location-id.js';
 import { relock, revocableLock } from '../../database/storage/revocable-lock.js';
@@ -30,6 +31,7 @@ export class DirectoryStorage implements StorageAdapter {
     if (typeof folder !== 'object') throw new TypeError('Open a directory with `await DirectoryStorage.open(path)`');
     this.#folder = folder;
     closeRecords.set(this, closeRecords.get(folder)!);
+    setTraits(this, { archive: 'directory' });
     // Not declared as members, because they are not public.
     Object.defineProperties(this, {
       [locationId]: { value: () => this.#folder[locationId](), configurable: true },

@@ -2,6 +2,7 @@ import { failed } from '../../base/deferred.js';
 import { Queue } from '../../base/queue.js';
 import { fromStore, isFull, StorageError, storageError } from '../../base/storage-error.js';
 import { closeRecords } from '../../database/owner/closed-state.js';
+import { setTraits } from '../../database/owner/storage-traits.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from '../../database/storage/adapter.js';
 import { readInto } from '../../database/storage/direct-read.js';
 import { ENTRIES, nameOf, textOf } from '../../database/storage/file-names.js';
@@ -31,6 +32,7 @@ import { type FolderHost, hostOf, ignoreAbsent, isAbsent, realHost, rethrowIoErr
 import { type Claim, type DirectoryLock, named } from './folder-lock.js';
 import { PendingLock, takeOrDefer } from './folder-pending-lock.js';
 import { STAGING, Staging } from './folder-staging.js';
+import { rejectNewName } from './neighbours.js';
 import { OpenFiles } from './open-files.js';
 
 /**
@@ -88,6 +90,7 @@ export class Folder implements StorageAdapter {
     this.#staging = new Staging(host, root, lock);
     this.#closeRecord = new OwnedCloseRecord(host, root, this.#staging, () => this.#flushFolder(root));
     closeRecords.set(this, this.#closeRecord);
+    setTraits(this, { archive: 'directory', rejectNewName: (...args) => rejectNewName(this.location, ...args) });
   }
 
   /**

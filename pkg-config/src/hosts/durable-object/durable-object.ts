@@ -1,10 +1,11 @@
 import { expect } from '../../base/checks.js';
 import { fromStore, storageError } from '../../base/storage-error.js';
 import { isWorkerd } from '../../base/workerd.js';
+import { setTraits } from '../../database/owner/storage-traits.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
 import { GROWING_BYTES_MAX, GrowingValue } from '../../database/storage/growing-value.js';
 import { ownBytes } from '../../database/storage/own-bytes.js';
-import { withSpace } from './durable-object-space.js';
+import { LIMIT_BYTES, withSpace } from './durable-object-space.js';
 import { markLayout, migrateLayout } from './layout-migration.js';
 import { meansNoSqlite } from './no-sqlite.js';
 import { STORE, type ValueTable, valueTableOf } from './value-table.js';
@@ -184,6 +185,16 @@ export class DurableObjectStorage implements StorageAdapter {
     this.#storage = storage;
     this.#table = valueTableOf(storage);
     hostStorages.set(this, storage);
+    setTraits(this, {
+      deployment: 'object',
+      identity: storage,
+      archive: 'object',
+      space: () => ({
+        usedBytes: (storage as unknown as { sql: { databaseSize: number } }).sql.databaseSize,
+        limitBytes: LIMIT_BYTES,
+      }),
+      layout: (database) => (this.#table.verify(database) ? 'table' : 'key-value'),
+    });
   }
 
   async get(key: string): Promise<Uint8Array | undefined> {

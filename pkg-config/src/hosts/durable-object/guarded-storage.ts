@@ -7,6 +7,7 @@ import { isCore } from '../../base/edition.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { Settings } from '../../database/options/options.js';
 import { release } from '../../database/owner/sharing.js';
+import { setTraits } from '../../database/owner/storage-traits.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
 import { type DirectStorage, readInto } from '../../database/storage/direct-read.js';
 import { GrowingValue } from '../../database/storage/growing-value.js';
@@ -109,6 +110,7 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
     this.#removals = watchedRemovals.get(hostStorageOf(storage));
     this.#pauses = pausesOf(hostStorageOf(storage));
     this.#endSlice = settings.host.endSlice ?? (() => this.sync());
+    setTraits(this, { writes: this.writes, load: this, archive: 'object', inSlices: (rewrite) => this.inSlices(rewrite) });
   }
 
   /** Gives the lease the stored id, if there is one. */

@@ -1,5 +1,6 @@
 import { delay } from '../../base/host-timers.js';
 import { StorageError, storageError } from '../../base/storage-error.js';
+import { setTraits } from '../../database/owner/storage-traits.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
 import { lastKeyReaders } from '../../database/storage/last-key.js';
 
@@ -69,6 +70,7 @@ export class DenoKvStorage implements StorageAdapter {
       throw new TypeError('DenoKvStorage expects the result of `await Deno.openKv()`');
     }
     this.#kv = kv;
+    setTraits(this, { productName: 'Deno KV' });
     // A subclass may change the keys.
     if (this.list === DenoKvStorage.prototype.list)
       lastKeyReaders.set(this, (prefix, before) =>

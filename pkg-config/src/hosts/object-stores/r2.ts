@@ -1,4 +1,5 @@
 import { fromStore, StorageError } from '../../base/storage-error.js';
+import { setTraits } from '../../database/owner/storage-traits.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from '../../database/storage/adapter.js';
 import { rateLimit } from '../../database/storage/rate-limit.js';
 import { applyEach, keysOf, objectName, setStoreIdentity, withRetries } from './object-store.js';
@@ -61,6 +62,7 @@ export class R2Storage implements StorageAdapter {
       throw new TypeError('R2Storage expects an R2 bucket binding, such as `env.BUCKET`');
     }
     this.#bucket = bucket;
+    setTraits(this, { isBinding: true });
     if (new.target === R2Storage) setStoreIdentity(this, [bucket, '']);
   }
 

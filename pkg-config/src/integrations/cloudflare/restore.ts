@@ -1,9 +1,9 @@
 // Resumes the restore jobs of a root object, and starts that of `connect().restore()`.
 
-import { lazyModule } from '../../api/lazy-modules.js';
 import type { DatabaseRequest, Restores } from '../../database/archive/restores.js';
 import { blockingJob, hasWork, retriedErrors, storedJobs } from '../../database/engine/restore-state.js';
 import type { Session } from '../../database/engine/session.js';
+import { restoresOf } from '../../deployments/archive/archive.js';
 import { putRecord } from '../../hosts/durable-object/durable-object.js';
 import { RESTORE } from './protocol.js';
 import type { ObjectService, ServiceHost } from './service.js';
@@ -44,7 +44,6 @@ export class ObjectRestores implements ObjectService {
   }
 
   async #restores(session: Session): Promise<Restores> {
-    const { restoresOf } = await lazyModule('archive');
     const restores = restoresOf(session, this.#host.instance().database.settings);
     restores.aroundActivation = (activate) => this.#host.reapplyTemplate(session, activate);
     restores.onStep = (failures) => this.#storeFailures(failures);

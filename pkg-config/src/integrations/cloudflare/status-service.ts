@@ -1,6 +1,7 @@
 // The object's side of `status()`: the common checks, and those of a shard.
-import { lazyModule } from '../../api/lazy-modules.js';
+
 import { type Report, seconds } from '../../api/status/report.js';
+import { inspect } from '../../api/status/status.js';
 import type { DatabaseStatus } from '../../api/status/types.js';
 import type { Session } from '../../database/engine/session.js';
 import { deliveringSince } from '../../database/streams/streams.js';
@@ -41,7 +42,6 @@ function knownShards(session: Session): KnownShards | undefined {
 }
 
 async function objectStatus(host: ServiceHost): Promise<ObjectStatus> {
-  const { inspect } = await lazyModule('storing');
   // A load would create a database.
   if (host.isEmpty()) return { state: 'ok', problems: [], shards: [] };
   return host.loaded(async (session) => {

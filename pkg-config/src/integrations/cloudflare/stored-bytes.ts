@@ -1,5 +1,5 @@
 // The stored size of an object, as `shards()` reports it.
-import { storageStats } from '../../api/maintenance.js';
+import { storageStats } from '../../database/engine/maintenance.js';
 import type { Instance } from './host.js';
 import type { ObjectStorage } from './platform.js';
 

@@ -74,7 +74,7 @@ export const CANARIES = {
     'a restore does not guess': canary('conflict', 'discovery', 'contenders.length > 1)', '!CANARY && $&', intact),
     'a lost directory does not open': canary('conflict', '', 'obstacles.length > 0', '$& && !CANARY', {
       ...intact,
-      file: 'api/archive-creation.js',
+      file: 'deployments/archive/creation.js',
     }),
     'a copy does not replace a history that has grown': canary(
       'conflict',

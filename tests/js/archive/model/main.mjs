@@ -18,12 +18,12 @@ const PATCHES = [
   // Servers overlap, as they do beside 0.8.0 or while one is cut off. ../lease-model.test.mjs has the lease.
   { file: 'database/archive/lease-log.js', find: 'async read(bucket) {', replace: '$& return;' },
   {
-    file: 'api/disposable/lease-keeper.js',
+    file: 'deployments/archive/disposable/lease-keeper.js',
     find: 'async acquire() {',
     replace: '$& return void (this.#lease.log.last = { number: 0 });',
   },
   ...['resume()', 'attach(session)'].map((method) => ({
-    file: 'api/disposable/lease-keeper.js',
+    file: 'deployments/archive/disposable/lease-keeper.js',
     find: `async ${method} {`,
     replace: '$& return;',
   })),

@@ -11,7 +11,7 @@ import { Deployment } from '../deployment.mjs';
 import { evictBusyEngines, evictIdleEngines, freeAllEngines } from '../objects/engines.mjs';
 import { limitSpace, valuesOf } from '../objects/storage.mjs';
 
-const { DurableObjectStorage, Snowglobe } = await load('index.js');
+const { DurableObjectStorage, Snowglobe } = await load('entries/node.js');
 
 /** A class that does not extend `SnowglobeObject`. */
 const build = { ...currentBuild, ObjectHost: { start() {} }, watchRemovals() {} };

@@ -6,6 +6,7 @@ import { Network } from '../../../support/fake-sockets.mjs';
 import { systemError, Volume } from '../../../support/fake-volume.mjs';
 import { scaled } from '../../../support/scale.mjs';
 import { load } from '../../support/compiled.mjs';
+import { simulateFollowers } from '../../support/platform.mjs';
 import { ArchiveModel } from '../archive.mjs';
 import { capabilitiesOf } from '../config.mjs';
 import { Deployment } from '../deployment.mjs';
@@ -45,14 +46,12 @@ export default class Followers extends Deployment {
   static async load() {
     await Deployment.load();
     await ArchiveModel.load();
-    const [{ provideFollowers }, module] = [await load('api/lazy-modules.js'), await load('api/followers.js')];
-    const openWithFollowers = (settings, seed, steps) => {
+    await simulateFollowers((openWithFollowers, settings, seed) => {
       const process = hosts.get(settings.storage.directory);
       // `status()` would ask the real file system for its space.
       settings.storage = new Deployment.entry.MemoryStorage();
-      return module.openWithFollowers({ ...settings, storage: { directory: ROOT } }, seed, steps, process);
-    };
-    provideFollowers(async () => ({ openWithFollowers }));
+      return openWithFollowers({ ...settings, storage: { directory: ROOT } }, seed, process);
+    });
   }
 
   isConcurrent = true;

@@ -6,26 +6,23 @@ import { Volume } from '../../../support/fake-volume.mjs';
 import { scaled } from '../../../support/scale.mjs';
 import { host } from '../../model/host.mjs';
 import { load } from '../../support/compiled.mjs';
+import { simulateFollowers } from '../../support/platform.mjs';
 import { ProcessDeployment } from '../process-deployment.mjs';
 
 // The entry provides the real followers, which this module then replaces.
 await load('entries/node.js');
 const { Folder } = await load('hosts/directory/folder.js');
-const { provideFollowers } = await load('api/lazy-modules.js');
-const { openWithFollowers } = await load('api/followers.js');
 
 /** Each opening names a path of its own, which stands for its process. Openings of one path in one thread would wait for each other. */
 const processes = new Map();
 
-provideFollowers(async () => ({
-  openWithFollowers: (settings, seed, steps) =>
-    openWithFollowers(
-      { ...settings, storage: { directory: `/${settings.name}` } },
-      seed,
-      steps,
-      processes.get(settings.storage.directory),
-    ),
-}));
+await simulateFollowers((openWithFollowers, settings, seed) =>
+  openWithFollowers(
+    { ...settings, storage: { directory: `/${settings.name}` } },
+    seed,
+    processes.get(settings.storage.directory),
+  ),
+);
 
 export default class Followers extends ProcessDeployment {
   static seeds = scaled([47, 169, 360], 40);

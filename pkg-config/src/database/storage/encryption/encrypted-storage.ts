@@ -9,13 +9,12 @@
 // folder is opened twice. The name of a value is associated data, so swapped values are detected.
 import { joined } from '../../../base/bytes.js';
 import { type Cipher, type CryptoKey, derivedCipher, randomBytes, TAG_BYTES } from '../../../base/cipher.js';
-import { isCore } from '../../../base/edition.js';
 import { StorageError } from '../../../base/storage-error.js';
 import type { StorageAdapter, StorageOperation } from '../adapter.js';
 import { ballotPrefix, cipherKey, journalPrefix, journalValue } from '../keys.js';
 import { lockOf, type RevocableLock, revocableLock } from '../revocable-lock.js';
 import { getValue, type JournalStorage, keepsValue, rangeReader } from '../values.js';
-import * as correction from './correction.js';
+import type { correctValue } from './correction.js';
 import { FRAME_HEAD_BYTES, hasFrame, openFrame, openFrames, sealFrame } from './frames.js';
 import {
   HEADER_BYTES,
@@ -33,9 +32,8 @@ import type { MasterKey, UnwrappedKey } from './wrapped-key.js';
 
 export { databaseKey } from './key-store.js';
 export { decryptSnapshot, encryptSnapshot } from './snapshot-cipher.js';
-export { correctKey, unwrapWithAny } from './wrapped-key.js';
+export { unwrapWithAny } from './wrapped-key.js';
 export type { MasterKey, Survey };
-export const correctValue = (isCore ? undefined : correction.correctValue) as typeof correction.correctValue;
 
 /** 32 bytes, or a `CryptoKey` for AES-GCM with the usages `encrypt` and `decrypt`, which need not be extractable. */
 export type EncryptionKey = Uint8Array | ArrayBuffer | CryptoKey;
@@ -229,8 +227,7 @@ export class EncryptedStorage implements StorageAdapter {
   async decrypt(name: string, stored: Uint8Array): Promise<Uint8Array> {
     const context = this.#context(name);
     const value =
-      (!isCore && this.correct && (await this.correct(name, stored, (salt) => derivedCipher(this.dataKey, salt), context))) ||
-      stored;
+      (this.correct && (await this.correct(name, stored, (salt) => derivedCipher(this.dataKey, salt), context))) || stored;
     const cipher = () => this.#cipher(value.subarray(HEADER_BYTES, HEADER_BYTES + SALT_BYTES));
     const frames = value.subarray(HEADER_BYTES + SALT_BYTES);
     if (isEncrypted(value)) {

@@ -1,9 +1,12 @@
 // Marks or erases the archives of a destroyed database. It follows the deletion of the data: otherwise a crash could leave a database in
 // use whose archive expires. Until the bucket has confirmed it, the otherwise empty object keeps one record and its alarm.
 
-import { lazyModule } from '../../../api/lazy-modules.js';
 import { timeUntil } from '../../../base/clock.js';
+import { Archive } from '../../../database/archive/archive.js';
+import { listArchives, readHistories } from '../../../database/archive/histories.js';
+import { erase } from '../../../database/archive/retention.js';
 import { type Job as BackgroundJob, NEVER } from '../../../database/jobs/job.js';
+import { openObjectBucket } from '../../../deployments/archive/bucket.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
 import { RECOVERY_MS, RETRY_MS_MAX, retryTime } from '../alarm.js';
 import type { ServiceHost } from '../service.js';
@@ -101,7 +104,6 @@ export class Disposal {
   /** Only an erasure covers unrelated incarnations with items, such as one whose storage was lost. */
   async #dispose(job: Job): Promise<void> {
     const { host } = this;
-    const { Archive, erase, listArchives, openObjectBucket, readHistories } = await lazyModule('archive');
     const bucket = openObjectBucket(host.settings.archive!.storage);
     const ids = await listArchives(bucket, host.ctx.id.toString());
     const successor = host.isEmpty() ? undefined : await this.uploads.incarnation();

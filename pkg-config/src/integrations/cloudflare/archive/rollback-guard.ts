@@ -1,9 +1,10 @@
 // Stops the uploads of a child after a rollback of the whole database. If the rollback has not changed that child, its own log shows no
 // conflict, and it would append a second history to the incarnation. The root witnesses the writes of all shards, so its log does show one.
 
-import { lazyModule } from '../../../api/lazy-modules.js';
 import { StorageError } from '../../../base/storage-error.js';
 import type { Archive } from '../../../database/archive/archive.js';
+import { archiveConflict } from '../../../database/archive/errors.js';
+import { logKey } from '../../../database/archive/layout.js';
 import type { Session } from '../../../database/engine/session.js';
 import type { ServiceHost } from '../service.js';
 import { ROOT } from '../shard-map.js';
@@ -28,7 +29,6 @@ export async function checkRoot(host: ServiceHost, archive: Archive): Promise<bo
   const response = host.callShard(ROOT, 'archiveProgress', NO_BYTES).then(decodeJson<RootProgress>, () => undefined);
   const root = await within(ROOT_TIMEOUT_MS, response, () => undefined);
   if (root?.incarnation !== archive.id.incarnation) return root !== undefined;
-  const { archiveConflict, logKey } = await lazyModule('archive');
   const nextKey = logKey({ ...archive.id, shard: ROOT }, (root.log ?? -1) + 1);
   if (root.isStopped) throw archiveConflict(nextKey);
   if (await archive.timeline(ROOT).endsWith(root.log ?? -1)) return true;

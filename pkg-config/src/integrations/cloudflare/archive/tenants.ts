@@ -1,9 +1,10 @@
 // `listTenants()`. A Worker cannot list the objects of a namespace, so it reads their archive.
 
-import { lazyModule } from '../../../api/lazy-modules.js';
 import { expect, isRecord, rejectUnknown } from '../../../base/checks.js';
+import { listSources } from '../../../database/archive/sources.js';
 import { type ArchiveOptions, checkedKeys, type DatabaseOptions } from '../../../database/options/options.js';
 import { isStorageAdapter, type StorageAdapter } from '../../../database/storage/adapter.js';
+import { openObjectBucket } from '../../../deployments/archive/bucket.js';
 import { isNamespace } from '../object-ids.js';
 
 /** The options of `listTenants()`. */
@@ -55,7 +56,6 @@ export async function listTenants(
       return false;
     }
   };
-  const { listSources, openObjectBucket } = await lazyModule('archive');
   const { sources, next } = await listSources(openObjectBucket(storage), { after, accepts, keys });
   return { tenants: sources, ...(next !== undefined && { cursor: next }) };
 }

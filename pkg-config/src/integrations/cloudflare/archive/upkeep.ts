@@ -1,9 +1,10 @@
 // The root's work on the archive of all shards: it starts the window, applies retention, and deletes the values of abandoned children.
 
-import { lazyModule } from '../../../api/lazy-modules.js';
 import { dateOf, timeUntil } from '../../../base/clock.js';
 import { StorageError } from '../../../base/storage-error.js';
-import type { Archive } from '../../../database/archive/archive.js';
+import { Archive } from '../../../database/archive/archive.js';
+import { nextIncarnation } from '../../../database/archive/layout.js';
+import { eraseShard, prune } from '../../../database/archive/retention.js';
 import { type Job, NEVER } from '../../../database/jobs/job.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
 import { retryTime } from '../alarm.js';
@@ -147,8 +148,6 @@ export class Upkeep implements ObjectService {
 
   /** It is stored first, so that the alarm completes it. */
   async #planRestart(): Promise<void> {
-    const { nextIncarnation } = await lazyModule('archive');
-
     await this.#starting?.catch(() => {});
     const [current, planned = current] = [await this.uploads.incarnation(), this.#state?.incarnation];
     // An interrupted one continues. Otherwise what its children have uploaded would stay for good.
@@ -172,7 +171,6 @@ export class Upkeep implements ObjectService {
     if (this.#state?.start === undefined) return;
     const [{ host }, { incarnation }] = [this, this.#state];
     this.#starting ??= this.#withArchive(async (current) => {
-      const { Archive } = await lazyModule('archive');
       const archive = incarnation === undefined ? current : new Archive(current.bucket, { ...current.id, incarnation });
       // The root comes last, because it records where the previous incarnation has ended.
       if (incarnation !== undefined) await this.#moveChildren(archive);
@@ -195,7 +193,6 @@ export class Upkeep implements ObjectService {
     // Each shard checks its values, even one that sleeps. A failure must not keep a full bucket from shrinking.
     archive.bucket.pace = this.#slices.pace;
     if (host.identity() !== undefined) await uploadRound(host, archive).catch(() => {});
-    const { prune, eraseShard } = await lazyModule('archive');
     const days = await this.uploads.withShipper(async (shipper) => shipper.days);
     const options = { now, own: { ...archive.id, days }, deletesMax: SLICE_DELETES };
     if (!(await prune(archive.bucket, archive.id.source, options)).isDone) return;

@@ -1,10 +1,10 @@
-import { lazyModule } from '../../../api/lazy-modules.js';
 import type { Archive } from '../../../database/archive/archive.js';
 import type { Position } from '../../../database/archive/types.js';
 import type { Session } from '../../../database/engine/session.js';
 import type { Shipping } from '../../../database/engine/shipping.js';
 import { NEVER } from '../../../database/jobs/job.js';
 import type { ArchiveHost } from '../../../database/options/options.js';
+import { shippedArchive } from '../../../deployments/archive/archive.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
 import type { ObjectService, ServiceHost } from '../service.js';
 import { ROOT } from '../shard-map.js';
@@ -93,7 +93,7 @@ export class Uploads implements ObjectService, ArchiveHost {
   }
 
   archive(): Promise<Archive> {
-    return this.withShipper(async (shipper) => (await lazyModule('archive')).shippedArchive(shipper));
+    return this.withShipper(async (shipper) => shippedArchive(shipper));
   }
 
   /** That of the root. Once shards share it, it must outlast a loss of the shipper's own state. */

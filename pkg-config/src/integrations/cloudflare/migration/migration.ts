@@ -1,6 +1,7 @@
 // The options `version` and `upgrade` of a `SnowglobeObject`. See docs/internals/upgrades.md.
-import { lazyModule } from '../../../api/lazy-modules.js';
+
 import type { Report } from '../../../api/status/report.js';
+import { runUpgrade } from '../../../api/upgrade-steps.js';
 import { withCause } from '../../../base/cause.js';
 import { messageOf } from '../../../base/error-reason.js';
 import { DatabaseClosedError } from '../../../base/errors.js';
@@ -280,7 +281,6 @@ export class Migration {
     }, false);
     this.#stopWatching = stopWatching;
     try {
-      const { runUpgrade } = await lazyModule('storing');
       if (upgrade !== undefined) await this.#storeAttempt(attempt);
       await runUpgrade({
         isAtomic: this.#isAtomic,

@@ -1,6 +1,10 @@
 // The methods of `this.db` that would see only one shard. They fail, or reach every shard, from the start: code that works before the first
 // split must keep working after it.
 
+import type { AllShards } from '../../../api/all-shards.js';
+import { missingControls } from '../../../api/missing-controls.js';
+import { type CapabilityName, missingCapabilities } from '../../../base/capabilities.js';
+import type { Backend } from '../../../database/engine/backend.js';
 import {
   compact,
   dropClosedStreams,
@@ -8,11 +12,7 @@ import {
   type StorageStats,
   storageStats,
   verify,
-} from '../../../api/maintenance.js';
-import { missingControls } from '../../../api/missing-controls.js';
-import type { AllShards } from '../../../api/open.js';
-import { type CapabilityName, missingCapabilities } from '../../../base/capabilities.js';
-import type { Backend } from '../../../database/engine/backend.js';
+} from '../../../database/engine/maintenance.js';
 import { ClusterWatch } from '../../../emulator/cluster/watch.js';
 
 /** The methods that run on each shard. */

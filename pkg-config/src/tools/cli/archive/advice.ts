@@ -1,5 +1,5 @@
 // Words the advice of the archive's errors for the command line.
-import { type Loss, lostDatabase } from '../../../api/archive-advice.js';
+import { type Loss, lostDatabase } from '../../../deployments/archive/advice.js';
 
 /** How this command was started: a project's installation is not on the PATH. */
 export const program = (): string[] => (process.argv[1]?.includes('node_modules') ? ['npx', 'snowglobe'] : ['snowglobe']);

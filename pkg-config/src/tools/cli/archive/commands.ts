@@ -1,6 +1,5 @@
 // The commands of `snowglobe archive`. They use only the archive, and may run beside its databases.
 import { parseArgs } from 'node:util';
-import { openBucket } from '../../../api/archive-bucket.js';
 import { StorageError } from '../../../base/storage-error.js';
 import { Archive } from '../../../database/archive/archive.js';
 import type { ArchiveBucket } from '../../../database/archive/bucket.js';
@@ -12,6 +11,7 @@ import { prune, removeHistory } from '../../../database/archive/retention.js';
 import { withoutSuperseded } from '../../../database/archive/rivals.js';
 import type { ArchiveId } from '../../../database/archive/types.js';
 import { verifyArchive } from '../../../database/archive/verification.js';
+import { openBucket } from '../../../deployments/archive/bucket.js';
 import { archiveTopic } from '../help-topics.js';
 import { keyHelp, keyOptions, readKeys } from '../keys.js';
 import { Progress } from '../progress.js';

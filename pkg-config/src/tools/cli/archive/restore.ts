@@ -1,13 +1,13 @@
 // `snowglobe restore`: creates a database in a directory from an archive.
 import { parseArgs } from 'node:util';
 import { type RestoreProgress, Snowglobe } from 'snowglobe';
-import { commandsFor, isObjectId } from '../../../api/archive-advice.js';
-import { openBucket } from '../../../api/archive-bucket.js';
 import type { ArchiveBucket } from '../../../database/archive/bucket.js';
 import type { Offer } from '../../../database/archive/contenders.js';
 import { isoTime } from '../../../database/archive/errors.js';
 import { listArchives } from '../../../database/archive/histories.js';
 import { withRetries } from '../../../database/archive/restores.js';
+import { commandsFor, isObjectId } from '../../../deployments/archive/advice.js';
+import { openBucket } from '../../../deployments/archive/bucket.js';
 import { DEFAULT_NAME } from '../../../hosts/directory/database-names.js';
 import { archiveTopic, encryptionTopic } from '../help-topics.js';
 import { keyHelp, keyOptions, readKeys } from '../keys.js';

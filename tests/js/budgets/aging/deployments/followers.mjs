@@ -5,6 +5,7 @@ import { Network } from '../../../../support/fake-sockets.mjs';
 import { Volume } from '../../../../support/fake-volume.mjs';
 import { host } from '../../../model/host.mjs';
 import { load } from '../../../support/compiled.mjs';
+import { simulateFollowers } from '../../../support/platform.mjs';
 import { drainAll, FREEZE_MS, SimulatedDeployment } from '../simulated.mjs';
 import { TEMPLATE } from '../tables.mjs';
 
@@ -14,15 +15,13 @@ const HEARTBEAT = /\/(LOCK[\w.]*|entries)$/;
 
 /** Each opening names a path of its own, which stands for its process. Openings of one path in one thread would wait for each other. */
 const processes = new Map();
-const [{ provideFollowers }, followers] = [await load('api/lazy-modules.js'), await load('api/followers.js')];
 const { MemoryStorage } = await load('entries/node.js');
-function openWithFollowers(settings, seed, steps) {
+await simulateFollowers((openWithFollowers, settings, seed) => {
   const process = processes.get(settings.storage.directory);
   // `status()` would ask the real file system for its space.
   settings.storage = new MemoryStorage();
-  return followers.openWithFollowers({ ...settings, storage: { directory: ROOT } }, seed, steps, process);
-}
-provideFollowers(async () => ({ openWithFollowers }));
+  return openWithFollowers({ ...settings, storage: { directory: ROOT } }, seed, process);
+});
 
 const wait = () => host.sleep(0.1);
 

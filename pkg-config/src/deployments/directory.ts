@@ -1,0 +1,22 @@
+// The storage that the option `{ directory }` selects.
+
+import { nodeModule } from '../base/node-modules.js';
+import type { StorageAdapter } from '../database/storage/adapter.js';
+import { ENTRIES } from '../database/storage/file-names.js';
+import { DirectoryStorage } from '../hosts/directory/directory.js';
+import { Folder } from '../hosts/directory/folder.js';
+
+export { wrongName } from '../hosts/directory/neighbours.js';
+
+export const openFolder = (directory: string): Promise<StorageAdapter> => Folder.open(directory);
+
+/** Undefined if the directory has never been opened. Opening would create it. */
+export async function openExisting(directory: string): Promise<DirectoryStorage | undefined> {
+  const { stat } = await nodeModule('node:fs/promises');
+  const { join } = await nodeModule('node:path');
+  const isMissing = await stat(join(directory, ENTRIES)).then(
+    () => false,
+    ({ code }) => code === 'ENOENT',
+  );
+  return isMissing ? undefined : DirectoryStorage.open(directory);
+}
