@@ -1,7 +1,7 @@
 // `Snowglobe.lazy()`: a handle with all members of a database.
 import { isRecord } from '../base/checks.js';
 import { deferred } from '../base/deferred.js';
-import { isCore, isPageBuild } from '../base/edition.js';
+import { isCore } from '../base/edition.js';
 import { DatabaseClosedError } from '../base/errors.js';
 import { deadlineTimer, elapsedMs, hostMicrotask } from '../base/host-timers.js';
 import { CWD, workingDirectory } from '../base/paths.js';
@@ -51,9 +51,9 @@ export class LazyDatabase extends Handle<Snowglobe> {
     super(
       async () => {
         // A retry uses the paths of the first attempt.
-        if (!isPageBuild) Object(options)[CWD] ??= workingDirectory();
+        Object(options)[CWD] ??= workingDirectory();
         const db = await statics.open(options);
-        if (!isPageBuild) db['opened'].shared?.rollbackListeners.add(() => this.followRollback(db));
+        db['opened'].shared?.rollbackListeners.add(() => this.followRollback(db));
         return { db, backend: db['backend'], events: db['opened'].events };
       },
       () => options,
@@ -75,7 +75,7 @@ export class LazyDatabase extends Handle<Snowglobe> {
     Object.assign(this, queuedMethods(channel, ['at', 'autoscale', 'createFrom', 'flushArchive', 'fork']));
     const status = async () => {
       // After a rollback, only a working store leaves the verdict to the template and the upgrade.
-      const restored = !isPageBuild && channel.preparation && (await channel.opened!.db.status());
+      const restored = channel.preparation && (await channel.opened!.db.status());
       if (restored && restored.state === 'critical') return restored;
       const queued = channel.invoke((db) => db.status());
       if (channel.opened !== undefined && !restored) return queued;
@@ -92,7 +92,6 @@ export class LazyDatabase extends Handle<Snowglobe> {
         channel.opened?.db.streams.close();
       },
     };
-    if (isPageBuild) return;
     if (isWorkerd) channel.mayOverlap = overlapRule(Object(options));
     this.endpoint = {
       exchange: (request, signal) =>
@@ -199,7 +198,7 @@ export class LazyDatabase extends Handle<Snowglobe> {
     if (this.channel.mayOverlap && !this.channel.isDrained) this.opening = undefined;
     const opening = super.ready();
     // The next call repeats a failed preparation.
-    if (!isPageBuild && this.channel.preparation) opening.catch(() => (this.opening = undefined));
+    if (this.channel.preparation) opening.catch(() => (this.opening = undefined));
     return opening;
   }
 

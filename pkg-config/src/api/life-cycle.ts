@@ -1,7 +1,7 @@
 // Opens a database with its schema, and registers it for upgrades and deletion.
 
 import { isVirtual } from '../base/clock.js';
-import { isCore, isPageBuild } from '../base/edition.js';
+import { isCore } from '../base/edition.js';
 import { StorageError } from '../base/storage-error.js';
 import { blockingJob, jobState, storedJobs } from '../database/engine/restore-state.js';
 import { newerVersionError } from '../database/engine/schema-version.js';
@@ -38,7 +38,7 @@ export function openMigrated(settings: Settings, open: (settings: Settings) => P
       closeWhenCleared(settings, handle);
       try {
         if (isKeyInDoubt) await closeOlder();
-        const resuming = !isCore && !isPageBuild && resumeRestores(settings, handle);
+        const resuming = !isCore && resumeRestores(settings, handle);
         if (resuming) await resuming;
         if (hasSchema(settings)) await migrate(handle, guardUpgrade(settings, location), tables, progress);
         if (settings.declaredTtl && !settings.readOnly) await storePauses(handle.opened.backend);
@@ -63,7 +63,7 @@ export function openMigrated(settings: Settings, open: (settings: Settings) => P
       settings.replica?.onOpen();
       handle.serve();
       resumeTtl(settings, handle);
-      if (isCore && !isPageBuild && settings.replica) Reflect.set(globalThis, Symbol.for(CLOSE_REPLICAS), closeForDeletion);
+      if (isCore && settings.replica) Reflect.set(globalThis, Symbol.for(CLOSE_REPLICAS), closeForDeletion);
       if (settings.persistentStorage) requestPersistence(settings);
       return handle.db;
     }
@@ -73,7 +73,7 @@ export function openMigrated(settings: Settings, open: (settings: Settings) => P
 /** Browsers have no asynchronous context, so there an `upgrade` that awaits another opening of its database deadlocks. */
 function guardUpgrade(settings: Settings, location: Location | undefined): Settings {
   const { upgrade } = settings;
-  if (isPageBuild || location === undefined || upgrade === undefined) return settings;
+  if (location === undefined || upgrade === undefined) return settings;
   return { ...settings, upgrade: (...args) => location.runUpgrade(() => upgrade(...args)) };
 }
 

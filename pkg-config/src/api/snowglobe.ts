@@ -4,7 +4,7 @@ import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { type Clock, idleClock, isVirtual } from '../base/clock.js';
 import { binaryBytes } from '../base/codec/binary.js';
 import { failed } from '../base/deferred.js';
-import { isCore, isPageBuild } from '../base/edition.js';
+import { isCore } from '../base/edition.js';
 import { missingFeature } from '../base/missing-feature.js';
 import { CWD, workingDirectory } from '../base/paths.js';
 import { REPLICA_PROBE } from '../base/replica-probe.js';
@@ -245,7 +245,7 @@ export class Snowglobe {
       status: () => this.status(),
       version: () => this.version(),
       position: (command: PositionCommand) =>
-        !isPageBuild && isHeldTablesQuery(command) ? readHeldTables(backend) : this.positions.runForClient(command),
+        isHeldTablesQuery(command) ? readHeldTables(backend) : this.positions.runForClient(command),
       enableTtl: (table: string, attribute: string) => enableTtl(backend, table, attribute),
       streamsAdvanced: () => streamsAdvanced(backend),
       sleep: (ms: number) => sleep(backend, ms),

@@ -1,6 +1,5 @@
 // The steps of a schema upgrade, which are the same on every host. The host decides when they run, and holds requests back meanwhile.
 
-import { isPageBuild } from '../base/edition.js';
 import { isFull } from '../base/storage-error.js';
 import type { Backend } from '../database/engine/backend.js';
 import type { Engine } from '../database/engine/engine.js';
@@ -39,7 +38,7 @@ export async function runUpgrade(steps: UpgradeSteps): Promise<void> {
   if (upgrade === undefined) return steps.applyTemplate(false).then(() => storeVersion(backend, name, version));
   // An earlier attempt may have deleted a table that it redefines.
   await steps.applyTemplate(true);
-  const forgetting = !isPageBuild && forgetReleasedTables(backend);
+  const forgetting = forgetReleasedTables(backend);
   if (forgetting) await forgetting;
   const convert = async (owner?: Session): Promise<void> => {
     backend.check();
@@ -122,7 +121,7 @@ function markOnChange(backend: Backend, target: number, lease?: Lease): () => vo
     if (stored.target < target) setSchemaState(engine, { ...stored, target });
   };
   // A renewal of the lease is no change of the data.
-  if (!isPageBuild && lease !== undefined) {
+  if (lease !== undefined) {
     lease.aroundChange = (engine, change) => {
       change();
       [first, revision] = [engine, revisionOf(engine)];

@@ -1,7 +1,7 @@
 // AWS's exceptions as classes, for `err instanceof` and `err.name` in applications written for the AWS SDK. Each class has the
 // SDK's shape id, so the SDK's own classes recognise these errors too. They also have the fields of SDK v2 errors, such as
 // `code`, `statusCode` and `retryable`.
-import { isCore, isPageBuild } from './edition.js';
+import { isCore } from './edition.js';
 import { brand } from './error-brand.js';
 import { TerminatedError } from './terminated-error.js';
 import type { AttributeValue, CancellationReason, ThrottlingReason } from './types/api.js';
@@ -319,7 +319,7 @@ export class EngineFailedError extends Error {
   readonly code = 'EngineFailedError';
 
   constructor(cause: unknown) {
-    const isTerminated = !isPageBuild && cause instanceof TerminatedError;
+    const isTerminated = cause instanceof TerminatedError;
     const note = isTerminated ? 'Data that was only in memory is lost' : 'This is a bug in snowglobe, please report it';
     super(
       `The engine has failed and rejects further requests (${cause instanceof Error ? cause.message : String(cause)}). ${note}. Reopen the database to continue from the persisted state`,

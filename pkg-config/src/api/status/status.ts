@@ -1,6 +1,6 @@
 // `db.status()`: the checks that every deployment has. None queues behind requests, and each has a timeout.
 
-import { isCore, isPageBuild } from '../../base/edition.js';
+import { isCore } from '../../base/edition.js';
 import { isFull as isFullError } from '../../base/storage-error.js';
 import { storageStats } from '../../database/engine/maintenance.js';
 import { resourcesOf } from '../../database/engine/resources.js';
@@ -123,9 +123,9 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
   checkPausedTtl(report, session, jobs, source.settings.readOnly);
   const { template = source.opened.template ?? [] } = source;
   if (!source.isChild) checkDrift(report, session, template);
-  if (!isCore && !isPageBuild) checkHeldTtl(report, session, template);
+  if (!isCore) checkHeldTtl(report, session, template);
   await Promise.all([
-    !isCore && !isPageBuild && checkArchive(report, session, source.settings, !source.isChild),
+    !isCore && checkArchive(report, session, source.settings, !source.isChild),
     checkStreams(report, source, session),
     session.persistence && checkStorage(report, source, session),
   ]);
@@ -190,8 +190,7 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
     (host && host.limitBytes - host.usedBytes < Math.min(host.limitBytes / 10, report.shard.storedBytes! + AMPLE_BYTES))
   )
     report.add('warning', 'spaceLow', `The storage is almost full${holder}`, FREE_SPACE);
-  if (!isPageBuild && shared && (failure ?? checkpointError) === undefined && !space.isFull)
-    await checkSharedMaintenance(report, shared);
+  if (shared && (failure ?? checkpointError) === undefined && !space.isFull) await checkSharedMaintenance(report, shared);
 }
 
 /**

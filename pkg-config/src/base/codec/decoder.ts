@@ -1,7 +1,6 @@
 // Reads flat bytes from wasm memory into JavaScript values: plain ones for the document client, or DynamoDB JSON. The module
 // wrote the bytes, so they are not checked again. No result keeps a reference to the memory.
 
-import { isPageBuild } from '../edition.js';
 import { DocumentSet, type DocumentSetType } from './document-set.js';
 import { Tag } from './layout.js';
 import type { MemoryWindow } from './memory.js';
@@ -52,7 +51,7 @@ export class Decoder implements RecordSource {
     this.wrapSets = options.wrapSets === true;
     // What others have learned includes readers, which may read a value twice.
     this.names = this.runsForeignCode ? new NameTable() : window.names[form];
-    if (!isPageBuild) this.readers = new RecordReaders(this.native && !this.runsForeignCode);
+    this.readers = new RecordReaders(this.native && !this.runsForeignCode);
   }
 
   /** Whether reading may run a caller's code, which may call the engine again and so move the response away. */
@@ -180,13 +179,13 @@ export class Decoder implements RecordSource {
       previous = entry;
       expected = entry.next;
     }
-    if (!isPageBuild && values) this.readers!.learn(place, asExpected, count);
+    if (values) this.readers!.learn(place, asExpected, count);
   }
 
   /** Reads a map of attribute values. */
   private map(place: NamePlace): Members {
     const { reader } = place;
-    if (!isPageBuild && reader !== undefined) {
+    if (reader !== undefined) {
       const start = this.at;
       const record = reader(this);
       if (record !== undefined) return record;

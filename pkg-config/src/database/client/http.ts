@@ -5,7 +5,6 @@ import { bodyBytesMax, joined } from '../../base/bytes.js';
 import { Decoder } from '../../base/codec/decoder.js';
 import { Tag } from '../../base/codec/layout.js';
 import { FlatWriter } from '../../base/codec/writer.js';
-import { hasEngine, isPageBuild } from '../../base/edition.js';
 import { AbortError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import type { Backend, EncodedResponse, RequestChannel, ResponseReader } from '../engine/backend.js';
@@ -220,7 +219,7 @@ export class HttpEndpoint {
 
   /** Executes one request. @throws DatabaseClosedError, EngineFailedError, AbortError */
   exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
-    if (!isPageBuild && isReadinessCheck(request) && request.check === undefined)
+    if (isReadinessCheck(request) && request.check === undefined)
       return isReady(this.backend, this.settings).then(readinessResponse);
     return orMemoryError(request, this.channel.exchange(request, signal));
   }
@@ -328,8 +327,7 @@ export async function answerFetch(endpoint: Exchanger, input: Request | string |
   const headers = Object.fromEntries(request.headers);
   // A request that has not crossed a network has no `Host`, although its signature covers it.
   if ('authorization' in headers) headers['host'] ??= url.host;
-  // A database in a page receives no requests of other sites.
-  const isFromPage = !(isPageBuild && hasEngine) && 'origin' in headers;
+  const isFromPage = 'origin' in headers;
   const rejection = isFromPage ? await originRejection(endpoint, headers, url, request.signal) : undefined;
   const { protocol, host } = url;
   const response =

@@ -2,7 +2,6 @@
 // encoded, so that later changes to their arguments have no effect. See docs/internals/ownership.md.
 
 import { BUFFER_BYTES_KEPT, REQUEST_BYTES_MAX, RequestBuffer } from '../../base/codec/host-buffers.js';
-import { isPageBuild } from '../../base/edition.js';
 import { DatabaseClosedError, type ErrorMetadata, serviceException } from '../../base/errors.js';
 import { delay, elapsedMs, isFake } from '../../base/host-timers.js';
 import { responseMetadata } from '../../base/metadata.js';
@@ -160,10 +159,10 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
     if (this.#queuedBytes + size > REQUEST_BYTES_MAX)
       throw this.#serviceError('ServiceUnavailable', 503, 'Too many requests are queued: await db.ready() first');
     const pending = new Pending<unknown>();
-    this.#queue.set(pending, { start, size, queuedAt: isPageBuild ? 0 : elapsedMs() });
+    this.#queue.set(pending, { start, size, queuedAt: elapsedMs() });
     this.#queuedBytes += size;
     pending.onCancel = () => this.#remove(pending);
-    if (!isPageBuild && this.mayOverlap?.()) {
+    if (this.mayOverlap?.()) {
       // The calls of one turn share an attempt.
       this.#newest = pending;
       this.#attempt = Promise.resolve().then(() => (this.#newest === pending ? this.#openAndDrain() : undefined));
@@ -183,7 +182,7 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
   }
 
   async #openAndDrain(): Promise<void> {
-    const orphanedAt = !isPageBuild && this.mayOverlap ? elapsedMs() - ORPHAN_MS : 0;
+    const orphanedAt = this.mayOverlap ? elapsedMs() - ORPHAN_MS : 0;
     try {
       this.#abort = new AbortController();
       this.#abortIfUnused();
@@ -192,7 +191,7 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
       if (this.#abort.signal.aborted) return;
       this.opened ??= await this.#open(this.#abort.signal);
       const { preparation } = this;
-      if (!isPageBuild && preparation) await preparation();
+      if (preparation) await preparation();
       if (this.preparation === preparation) this.preparation = undefined;
     } catch (error) {
       if (this.opened !== undefined && this.preparation === undefined) return this.#openAndDrain();
@@ -207,11 +206,11 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
     let sliceBytes = 0;
     this.#retryMs = 0;
     for (const [pending, { start, size, queuedAt }] of this.#queue) {
-      if (!isPageBuild && this.preparation) return this.#openAndDrain();
+      if (this.preparation) return this.#openAndDrain();
       this.#remove(pending);
       pending.adopt(() => {
         opened.backend.check();
-        if (!isPageBuild && size > 0 && queuedAt < orphanedAt)
+        if (size > 0 && queuedAt < orphanedAt)
           throw this.#serviceError('ServiceUnavailable', 503, 'The request timed out while the database was opening');
         return start(opened);
       });

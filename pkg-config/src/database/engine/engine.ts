@@ -1,5 +1,3 @@
-// The interface between this package and the wasm module. The module's generated class has it, and so have the fakes in tests.
-import { isPageBuild } from '../../base/edition.js';
 import type { ArchiveFormat } from './archive-format.js';
 import type { ReadRound } from './loader.js';
 import type { StoredEngine, StoredFormat } from './stored-format.js';
@@ -361,7 +359,7 @@ async function cachedModule(load: EngineLoader): Promise<EngineModule> {
 /** The module for a new database. A load that failed is retried by the next caller, and an instance that has trapped is replaced. */
 export async function engineModule(): Promise<EngineModule> {
   if (loader === undefined) throw new Error('No engine is installed: import snowglobe by its package name');
-  if (!isPageBuild && cache !== undefined) return cachedModule(loader);
+  if (cache !== undefined) return cachedModule(loader);
   loaded ??= Promise.resolve().then(loader);
   const loading = loaded;
   const forget = (): void => {

@@ -1,7 +1,7 @@
 // Turns a session's responses into the outcomes of its requests. It holds each one until the storage has what it shows, and measures its latency.
 
 import { BUFFER_BYTES_KEPT } from '../../base/codec/host-buffers.js';
-import { isCore, isPageBuild } from '../../base/edition.js';
+import { isCore } from '../../base/edition.js';
 import type { DynamoDBServiceException } from '../../base/errors.js';
 import { elapsedMs } from '../../base/host-timers.js';
 import type { RequestId, ResponseReader } from './backend.js';
@@ -78,11 +78,7 @@ export class Responder {
     const mayHaveWritten = isWrite && error === undefined && reader.isRejection?.(result) !== true;
     const isUnreadable = error === undefined ? reader.isUnreadable?.(result) : session.loader && session.engine.isUnreadable();
     const isOnlyRequest =
-      !isPageBuild &&
-      (isCore || !reader.isBatched) &&
-      resumedOrder === undefined &&
-      this.#heldResponses.size === 0 &&
-      !session.hasWaitingRequests;
+      !reader.isBatched && resumedOrder === undefined && this.#heldResponses.size === 0 && !session.hasWaitingRequests;
     const stored =
       reader.skipsStorage || (isUnreadable && this.#isReadOutage)
         ? undefined
@@ -104,7 +100,7 @@ export class Responder {
   }
 
   startTime(): number {
-    return !isCore && this.#isTimed ? elapsedMs() : 0;
+    return this.#isTimed ? elapsedMs() : 0;
   }
 
   /** Counts the last response in SuccessfulRequestLatency. The engine ignores one that is an error. */

@@ -7,7 +7,7 @@ import { Decoder } from '../../base/codec/decoder.js';
 import { BUFFER_BYTES_KEPT, responseWindow } from '../../base/codec/host-buffers.js';
 import { MemoryWindow } from '../../base/codec/memory.js';
 import { failed } from '../../base/deferred.js';
-import { isCore, isPageBuild } from '../../base/edition.js';
+import { isCore } from '../../base/edition.js';
 import { DatabaseClosedError, type DynamoDBServiceException, EngineFailedError, serviceException } from '../../base/errors.js';
 import { type FailureCode, failureCodeOf, withFailureCode } from '../../base/failure-code.js';
 import { hostMicrotask } from '../../base/host-timers.js';
@@ -765,7 +765,7 @@ export class Session extends Backend implements EncodedResponse {
     const now = this.clock.now();
     const { aheadSeconds, callersUntilSeconds, leadMs } = this.clock;
     if (leadMs !== this.leadMs) {
-      if (!isCore && leadMs > this.leadMs) this.persistence?.shipper?.noteClockStep(this.engine.date(), now - leadMs);
+      if (leadMs > this.leadMs) this.persistence?.shipper?.noteClockStep(this.engine.date(), now - leadMs);
       this.engine.setLead(now, leadMs);
       this.leadMs = leadMs;
     }
@@ -879,7 +879,7 @@ export class Session extends Backend implements EncodedResponse {
 
   /** After a trap, the engine's state is undefined, so it is never called again. */
   fail(cause: unknown): Error {
-    const isInterrupted = !isPageBuild && this.module.termination?.check();
+    const isInterrupted = this.module.termination?.check();
     // A database that can reload supersedes its session instead.
     if (isInterrupted) this.revalidate?.();
     if (this.hasFailed || this.isSuperseded) return this.rejection!;

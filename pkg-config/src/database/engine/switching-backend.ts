@@ -178,7 +178,7 @@ export abstract class SwitchingBackend extends Backend {
       kind: 'request',
       number: ++this.lastNumber,
       request,
-      startedAt: isCore ? 0 : elapsedMs(),
+      startedAt: elapsedMs(),
       reader,
       pending,
     });

@@ -4,7 +4,7 @@ import { unsupportedOption } from '../../base/capabilities.js';
 import { expect, isRecord, rejectUnknown } from '../../base/checks.js';
 import { type ClockOption, clockStart, isClock, isVirtual } from '../../base/clock.js';
 import { binaryBytes } from '../../base/codec/binary.js';
-import { isCore, isPageBuild } from '../../base/edition.js';
+import { isCore } from '../../base/edition.js';
 import { missingFeature } from '../../base/missing-feature.js';
 import { absolutePath, CWD, workingDirectory } from '../../base/paths.js';
 import type { RequestEventHandler } from '../../base/request-event.js';
@@ -454,10 +454,10 @@ export function settingsOn(host: Host, options: DatabaseOptions & SchemaOptions<
     cwd,
     name,
     storage,
-    ...(!isPageBuild && followersOf(options)),
+    ...followersOf(options),
     durability,
     readOnly,
-    ...(!isPageBuild && Symbol.for('snowglobe.pinned') in options && { pinsState: true }),
+    ...(Symbol.for('snowglobe.pinned') in options && { pinsState: true }),
     region,
     account,
     seed,
@@ -481,7 +481,7 @@ export function settingsOn(host: Host, options: DatabaseOptions & SchemaOptions<
     persistentStorage,
     replica,
     ...schemaOf(options),
-    ...(!isPageBuild && Reflect.get(options, Symbol.for('snowglobe.schema'))),
+    ...Reflect.get(options, Symbol.for('snowglobe.schema')),
   };
 }
 
@@ -586,13 +586,13 @@ function followersOf(options: DatabaseOptions): Pick<Settings, 'followers'> {
 }
 
 function storageOf(storage: StorageOption = 'auto'): StorageOption {
-  if (!isPageBuild && hasFollowersField(storage)) {
+  if (hasFollowersField(storage)) {
     const { followers: _, ...folder } = storage;
     if (isFolder(folder)) return folder;
   }
   const isName = storage === 'auto' || storage === 'memory' || storage === 'indexeddb' || storage === 'opfs';
   const isStore = isName || isFolder(storage) || isStorageAdapter(storage);
-  if (!isPageBuild && !isStore) {
+  if (!isStore) {
     // A client or a URL of PostgreSQL contains a password.
     const { query, unsafe } = Object(storage);
     const isPostgres = typeof storage === 'string' ? /^postgres/.test(storage) : typeof (query ?? unsafe) === 'function';
@@ -677,7 +677,7 @@ function bucketsOf(buckets: BucketsOption = {}): BucketsOption {
 }
 
 const resolved = <Storage>(storage: Storage, cwd: string): Storage | { directory: string } =>
-  !isPageBuild && isFolder(storage) ? { directory: absolutePath(storage.directory, cwd) } : storage;
+  isFolder(storage) ? { directory: absolutePath(storage.directory, cwd) } : storage;
 
 function isFolder(storage: unknown): storage is { directory: string } {
   if (!isRecord(storage) || Object.keys(storage).join() !== 'directory') return false;

@@ -1,7 +1,6 @@
 // Performs the storage actions of an engine (src/database), and turns its jobs into promises. The engine decides what happens next.
 
 import { type Deferred, deferred, failed } from '../../base/deferred.js';
-import { isPageBuild } from '../../base/edition.js';
 import { messageOf, reasonOf } from '../../base/error-reason.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { deadlineTimer } from '../../base/host-timers.js';
@@ -134,7 +133,6 @@ export class Driver {
 
   /** Begins the commit `job`, and returns what is left to wait for. */
   commit(job: number): Promise<void> | undefined {
-    if (isPageBuild) return;
     this.begin();
     if (this.#ended?.job !== job) return this.whenDone(job);
     return this.#ended.kind === 'rejected' ? failed(this.#error) : undefined;
@@ -182,7 +180,7 @@ export class Driver {
   }
 
   #poll(): void {
-    const decoder = !isPageBuild && this.log.releasesBytes ? reusingDecoder : outputDecoder;
+    const decoder = this.log.releasesBytes ? reusingDecoder : outputDecoder;
     const poll = (engine: StoredEngine) => engine.poll(decoder);
     for (;;) {
       const output = this.use(poll);
@@ -195,7 +193,7 @@ export class Driver {
   #emit(event: DatabaseEvent): void {
     this.#events += 1;
     const isDone = event.kind === 'committed' || event.kind === 'staged';
-    if (!isPageBuild && (isDone || event.kind === 'rejected')) this.#ended = event;
+    if (isDone || event.kind === 'rejected') this.#ended = event;
     if (event.kind === 'outage') this.#isErrorFinal = event.isFinal;
     else if (event.kind === 'rejected') this.#take(event.job)?.reject(this.#error);
     else if (isDone || event.kind === 'checkpointed') this.#take(event.job)?.resolve();
@@ -260,7 +258,7 @@ export class Driver {
     const performed = this.#perform(action);
     const succeed = (result?: Result): void =>
       end(() => {
-        if (!isPageBuild && this.log.releasesBytes) recycle(action);
+        if (this.log.releasesBytes) recycle(action);
         if (this.#stop !== undefined) this.#take(job)?.resolve();
         // An attempt fails if its reserve does not fit.
         if (action.kind === 'reserve' && (result as number) < action.bytes && !this.#isErrorFinal)

@@ -1,6 +1,5 @@
 // Stores a single owner's commit batches as journal values. Their keys have its epoch, so two owners never write the same key.
 import { failed } from '../../base/deferred.js';
-import { isPageBuild } from '../../base/edition.js';
 import { isFull } from '../../base/storage-error.js';
 import type { Batches } from '../engine/stored-format.js';
 import { journalKey } from '../storage/keys.js';
@@ -51,7 +50,7 @@ export class Journal {
     readonly tail: JournalTail = { keys: new Set() },
   ) {
     this.keys = tail.keys;
-    if (!isPageBuild) this.direct = directAppendsOf(storage);
+    this.direct = directAppendsOf(storage);
   }
 
   /** Calls the storage synchronously. `overtakes`: other writes may be in flight. A failure is always a rejected promise. */

@@ -1,5 +1,3 @@
-// Tells a database that has lost its root from a new one, whose first checkpoint would delete the segments as leftovers.
-import { isPageBuild } from '../../base/edition.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { allSegmentsPrefix, deletedTerm, latestOf, segmentName, templateKey, termOf } from '../storage/keys.js';
@@ -18,7 +16,7 @@ export async function rejectLostTables(storage: StorageAdapter, database: string
  * restore leaves too
  */
 export async function rejectLostRoot(storage: StorageAdapter, database: string, terms: readonly string[]): Promise<void> {
-  if (!isPageBuild && storage.isExclusive === true) await rejectLostTables(storage, database);
+  if (storage.isExclusive === true) await rejectLostTables(storage, database);
   // Without a lock, other epochs are late writes to a deleted database, or the random ones of a shared store.
   const deleted = Math.max(deletedTerm(database, terms), 0);
   const latest = storage.isExclusive === true ? Number.POSITIVE_INFINITY : latestOf(terms.map((key) => termOf(database, key)));

@@ -1,6 +1,5 @@
 // The commit protocol of a single owner: a journal and roots under keys of its own epoch, with a lock or with fencing.
 
-import { isCore, isPageBuild } from '../../base/edition.js';
 import { Queue } from '../../base/queue.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { ActionOf, Batches, Location, Retained, StoredFormat } from '../engine/stored-format.js';
@@ -82,7 +81,7 @@ export class OwnerLog implements CommitLog {
 
   /** The archive only counts the bytes of a batch, and uploads what it reads from the storage. */
   get releasesBytes(): boolean {
-    return !isPageBuild && this.#journal.direct?.releasesBytes === true;
+    return this.#journal.direct?.releasesBytes === true;
   }
 
   /** Whether the opening has passed over a root. */
@@ -105,25 +104,25 @@ export class OwnerLog implements CommitLog {
   }
 
   commit(batches: Batches | undefined): Committed | Promise<Committed> {
-    if (!isCore && batches) this.observer?.beforeWrite(batches.last);
+    if (batches) this.observer?.beforeWrite(batches.last);
     // A write checks the lock by itself.
     const written = batches === undefined ? lockOf(this.storage)?.confirmRead() : this.#journal.write(batches);
     // Only an exclusive storage finishes synchronously.
-    if (isPageBuild || typeof written !== 'string') return this.#finishCommit(batches, written);
-    if (!isCore) this.observer?.onBatches(batches!);
+    if (typeof written !== 'string') return this.#finishCommit(batches, written);
+    this.observer?.onBatches(batches!);
     return written;
   }
 
   async #finishCommit(batches: Batches | undefined, written: unknown): Promise<Committed> {
     const outcome = await written;
     if (this.fencing.isNeeded) await this.fencing.refuseIfOvertaken();
-    if (!isCore && batches) this.observer?.onBatches(batches);
+    if (batches) this.observer?.onBatches(batches);
     return outcome === 'appended' ? outcome : 'done';
   }
 
   async unload(batches: Batches): Promise<void> {
     await this.#journal.write(batches, true);
-    if (!isCore) this.observer?.onBatches(batches);
+    this.observer?.onBatches(batches);
   }
 
   reserve(bytes: number): Promise<number> {
@@ -165,7 +164,7 @@ export class OwnerLog implements CommitLog {
   async commitRoot(root: ActionOf<'commitRoot'>): Promise<void> {
     const { generation, batch, value } = root;
     if (this.#hasFailedRelease) await this.#retryRelease();
-    if (!isCore && root.commits && this.observer) await this.observer.beforeCommit(root);
+    if (root.commits && this.observer) await this.observer.beforeCommit(root);
     const key = manifestKey(this.format.manifestPrefix(this.database), generation);
     // Without a lock, an earlier attempt may still arrive, and another process may then open it.
     const mayArriveLate = this.fencing.isNeeded && this.#roots.has(key);
@@ -182,7 +181,7 @@ export class OwnerLog implements CommitLog {
     }
     this.#rootBatch = batch;
     this.#rootKey = key;
-    if (!isCore) this.observer?.onRoot(root);
+    this.observer?.onRoot(root);
   }
 
   /** Stores a close marker if this owner has written, and deletes those that it supersedes. All its batches must be acknowledged. */
@@ -201,7 +200,7 @@ export class OwnerLog implements CommitLog {
 
   /** To be called after the last write. */
   noteClosed(record: WritableCloseRecord): void {
-    const state = isPageBuild ? undefined : this.#closedState();
+    const state = this.#closedState();
     if (state !== undefined) record.note(this.database, state);
   }
 
@@ -298,9 +297,9 @@ export class OwnerLog implements CommitLog {
     const isCompacted = retained.length === 1 && batch === this.#rootBatch;
     const isReplaced = (value: JournalValue | undefined): boolean =>
       (value?.first ?? 0) <= batch || (isCompacted && value!.term < fencing.term!);
-    const held = isCore ? undefined : this.observer?.heldFrom({ roots: retained, batch });
+    const held = this.observer?.heldFrom({ roots: retained, batch });
     const isHeld = (key: string): boolean => held !== undefined && (journalValue(database, base(key))?.first ?? -1) >= held;
-    const replaced = values.filter((key) => isReplaced(journalValue(database, base(key))) && (isCore || !isHeld(key)));
+    const replaced = values.filter((key) => isReplaced(journalValue(database, base(key))) && !isHeld(key));
     return [
       ...chunks,
       ...pages.filter((key) => !usedPages?.has(base(key))),

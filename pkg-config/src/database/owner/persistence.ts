@@ -2,7 +2,7 @@
 // stored, and what each response waits for.
 
 import { type Deferred, deferred, failed } from '../../base/deferred.js';
-import { isCore, isPageBuild } from '../../base/edition.js';
+import { isCore } from '../../base/edition.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 // biome-ignore lint/style/noRestrictedImports: the pause of `'relaxed'` is part of group commit.
 import { backgroundTimeout, clearHostTimeout, elapsedMs, hostMicrotask } from '../../base/host-timers.js';
@@ -265,7 +265,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
         await writes.unlessHung(this.#log.whenReserved);
       },
     });
-    if (!isPageBuild && host.pauses) {
+    if (host.pauses) {
       const { mergedBytes, deletedBytes } = host.pauses.limits;
       engine.limitCheckpoints(mergedBytes, deletedBytes);
       this.#needsEarlyCheckpoint = () => needsEarlyCheckpoint(engine, database, found);
@@ -321,14 +321,14 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
    * stored, or another process may have changed it.
    */
   whenStored(kind: ResponseKind, _order?: number, isOnlyRequest = false): Promise<void> | undefined {
-    if (!isCore && this.#revoked) return this.#revoked;
+    if (this.#revoked) return this.#revoked;
     const wait = this.#driver.use((engine) => engine.awaits(kind, !this.#isStrict && !engine.isSaved() && this.#isBehind()));
     if (wait === Wait.Nothing) return undefined;
     if (wait === Wait.Rejected) return failed(this.#outage?.error);
     if (wait === undefined) return this.#driver.whenDone();
     const job = Wait.job(wait);
     let stored: Promise<void> | undefined;
-    if (!isPageBuild && kind === 'write' && job !== 0) {
+    if (kind === 'write' && job !== 0) {
       // A lone writer has nobody to wait for. A second write before the next microtask disproves that, and returns to group commit.
       const isLone = ++this.#newWrites === 1 && this.#isLone && isOnlyRequest && this.#isStrict && this.#outage === undefined;
       stored = isLone && this.#log.journal.direct!.isReady() ? this.#driver.commit(job) : this.#driver.whenDone(job);
@@ -510,7 +510,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
 
   async #finish(): Promise<void> {
     if (this.attempt.isActive) await this.attempt.discard();
-    if (this.attempt.isActive) return isCore ? undefined : this.#log.observer?.close();
+    if (this.attempt.isActive) return this.#log.observer?.close();
     // A process that has lost the database, and no write with it, has nothing to report.
     if (isTaken(this.#outage?.error) && this.#engine.isSaved()) return;
     const { running } = this.#cleanup.job;
@@ -519,11 +519,11 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     if (!isCore) this.#driver.use((engine) => engine.saveCorrection(this.mayWriteUnasked));
     void this.#driver.request('close');
     await this.save().catch(async (error) => {
-      if (!isCore && this.#log.observer) await this.#log.observer.close();
+      if (this.#log.observer) await this.#log.observer.close();
       // A test may delete its directory before it closes the database.
       if (!isTaken(error) || !(await this.#lock?.isDataDeleted())) throw error;
     });
-    if (!isCore && this.#log.observer) await this.#log.observer.close();
+    if (this.#log.observer) await this.#log.observer.close();
     // Otherwise a database that is only ever open briefly would never get a checkpoint.
     this.wake();
     await this.#whenIdle();
@@ -537,7 +537,6 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
    * a last upload, because the directory may not outlive this process.
    */
   async revoke(error: StorageError, before: Promise<void>): Promise<void> {
-    if (isCore) return;
     const upload = async (): Promise<never> => {
       await Promise.allSettled([before, this.#request('commit')]);
       await this.#log.observer!.close();
@@ -566,12 +565,12 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     this.#endPause();
     this.jobs.close();
     this.#onCheckpointEnd();
-    const abandoning = isCore ? undefined : this.#log.observer?.abandon();
+    const abandoning = this.#log.observer?.abandon();
     await this.#writes.unlessHung(this.#driver.stop(new DatabaseClosedError()).then(() => abandoning)).catch(() => {});
     if (this.#needsTrial) await this.#writes.unlessHung(this.#log.whenReserved).catch(() => {});
     if (this.#directWrite) await this.#writes.unlessHung(this.#directWrite).catch(() => {});
     this.#log.segments.close();
-    if (!isPageBuild && this.#isCleanClose && this.#closeRecord) this.#log.noteClosed(this.#closeRecord);
+    if (this.#isCleanClose && this.#closeRecord) this.#log.noteClosed(this.#closeRecord);
     await release(this.#storage);
   }
 
@@ -630,16 +629,14 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   /** Waits until callers stop writing, so that those of one commit also share the next. */
   #beginSoon(microtasks: number, seen?: number): void {
     void resolved.then(() => {
-      if (!isPageBuild && this.#hasCommittedInCall) {
+      if (this.#hasCommittedInCall) {
         // No second write has followed, so the next one may commit within its call too. It then begins whatever else is due.
         this.#hasCommittedInCall = false;
         this.#newWrites = 0;
         return this.#beginSoon(1);
       }
       if (microtasks % ROUND_MICROTASKS !== 0) return this.#beginSoon(microtasks + 1, seen);
-      const revision = this.#driver.use((engine) =>
-        !isPageBuild && this.#isLone && engine.isSaved() ? seen : engine.revision(),
-      );
+      const revision = this.#driver.use((engine) => (this.#isLone && engine.isSaved() ? seen : engine.revision()));
       if (revision !== seen && microtasks <= ROUNDS_MAX * ROUND_MICROTASKS) return this.#beginSoon(microtasks + 1, revision);
       const begin = () => this.#beginNow();
       // A page's last commit must follow the queued calls of its session.
@@ -649,7 +646,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   }
 
   #beginNow(): void {
-    if (!isPageBuild && this.#newWrites > 0) {
+    if (this.#newWrites > 0) {
       this.#isLone = this.#newWrites === 1 && this.#log.journal.direct !== undefined;
       this.#newWrites = 0;
     }
@@ -673,7 +670,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
 
   #onEvent(event: DatabaseEvent, error: unknown): void {
     // The checkpoints of an attempt have no root.
-    if (!isCore && this.attempt.state !== 'running') this.#log.observer?.onEvent(event, error);
+    if (this.attempt.state !== 'running') this.#log.observer?.onEvent(event, error);
     if (event.kind === 'committed') this.#onCommit();
     else if (event.kind === 'staged') this.#onStaged();
     else if (event.kind === 'outage') this.#onOutage(error, event.isFinal);
@@ -719,7 +716,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       this.#cleanup.job.update();
       this.#tellSpace();
     }
-    if (!isPageBuild && this.#needsEarlyCheckpoint && this.#log.journal.lastBatch >= 0) {
+    if (this.#needsEarlyCheckpoint && this.#log.journal.lastBatch >= 0) {
       if (this.#driver.use(this.#needsEarlyCheckpoint)) void this.#request('checkpoint');
       this.#needsEarlyCheckpoint = undefined;
     }

@@ -1,5 +1,3 @@
-// The deadline of storage reads. It wraps the adapter itself, below encryption and every cache, so nothing keeps a read that has timed out.
-import { isPageBuild } from '../../base/edition.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { deadlineTimer } from '../../base/host-timers.js';
 import { abortRead } from './abort-read.js';
@@ -14,7 +12,7 @@ import { type DeadlineSettings, timeoutError, WriteDeadline } from './write-dead
 /** A deletion lists the whole database, which takes many pages. */
 const FULL_LISTING_TIMEOUTS = 20;
 
-const DIRECTORY_MEMBERS = isPageBuild ? [] : [readInto, locationId, revocableLock];
+const DIRECTORY_MEMBERS = [readInto, locationId, revocableLock];
 /** The members of a storage that need no deadline. */
 const FORWARDED = ['maxValueBytes', 'maxAppendedBytes', 'journalPartBytes', 'isExclusive', ...DIRECTORY_MEMBERS];
 
@@ -36,7 +34,7 @@ export class ReadDeadline {
       const { name, readTimeoutMs, host } = this.settings;
       const ms = key === `${name}/` ? readTimeoutMs * FULL_LISTING_TIMEOUTS : readTimeoutMs;
       const read: Promise<Result> & { [abortRead]?(): void } = Promise.resolve(start());
-      if (!isPageBuild && this.isImmediate?.()) return void read.then(resolve, reject);
+      if (this.isImmediate?.()) return void read.then(resolve, reject);
       const end = (): void => {
         cancelTimer();
         this.#inFlight.delete(abort);
@@ -66,7 +64,7 @@ export class ReadDeadline {
     release = async (): Promise<void> => {},
     writes = new WriteDeadline(this.settings),
   ): Storage {
-    const direct = isPageBuild ? undefined : directAppendsOf(storage);
+    const direct = directAppendsOf(storage);
     const timed: Partial<JournalStorage> = {
       [directAppends]: direct && { ...direct, append: (key, bytes) => writes.runDirect(key, () => direct.append(key, bytes)) },
       supportsGetRange: rangeReader(storage) !== undefined,
@@ -91,7 +89,7 @@ export class ReadDeadline {
       const get = (): unknown => (typeof methods[member] === 'function' ? methods[member].bind(storage) : methods[member]);
       if (typeof member === 'string' || member in storage) Object.defineProperty(timed, member, { get });
     }
-    const lastKey = isPageBuild ? undefined : lastKeyReaders.get(storage);
+    const lastKey = lastKeyReaders.get(storage);
     if (lastKey) lastKeyReaders.set(timed, (prefix, before) => this.run(prefix, () => lastKey(prefix, before)));
     return timed as Storage;
   }

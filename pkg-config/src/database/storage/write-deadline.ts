@@ -1,6 +1,5 @@
 // The deadline of storage writes. One that exceeds it is *hung*: it cannot be cancelled, and may take effect at any later time.
 
-import { isPageBuild } from '../../base/edition.js';
 import { StorageError } from '../../base/storage-error.js';
 import { RATE_LIMITED_MS, rateLimit } from './rate-limit.js';
 import { SLOW_WRITE_MS, type TimedWrite, WriteTimer } from './write-timer.js';
@@ -117,7 +116,7 @@ export class WriteDeadline {
           write.ms = timeoutMs - SLOW_WRITE_MS;
           return void this.#timer.add(write);
         }
-        if (!isPageBuild && rateLimit.responses > responses && write.timeoutMs < RATE_LIMITED_MS) {
+        if (rateLimit.responses > responses && write.timeoutMs < RATE_LIMITED_MS) {
           write.ms = write.timeoutMs = RATE_LIMITED_MS;
           return void this.#timer.add(write);
         }

@@ -2,7 +2,6 @@
 // changes have been recorded, never by the clock. A named one continues from its stored position.
 
 import { dateOf } from '../../base/clock.js';
-import { isCore, isPageBuild } from '../../base/edition.js';
 import { DatabaseClosedError, EngineFailedError } from '../../base/errors.js';
 import { failureCodeOf } from '../../base/failure-code.js';
 // biome-ignore lint/style/noRestrictedImports: retries belong to the subscriber, which may be in another thread.
@@ -172,11 +171,10 @@ export class StreamSubscription {
       mayOweGap: () =>
         this.opening !== undefined || this.readings.some(({ shard, isOrphan }) => isOrphan || this.expired.has(shard)),
     });
-    if (!isPageBuild && plan.position === undefined)
-      this.progress = new TimeProgress(reach.backend.clock.isHost ? Date.now() : 0);
+    if (plan.position === undefined) this.progress = new TimeProgress(reach.backend.clock.isHost ? Date.now() : 0);
     this.unwatch = reach.backend.onRecord(() => this.wake());
     const skipped = this.selected().filter((feed) => !plan.isReadFromOldest(feed));
-    if (!isPageBuild && plan.position !== undefined) this.named = new NamedProgress(skipped);
+    if (plan.position !== undefined) this.named = new NamedProgress(skipped);
     this.start = new Map(skipped.flatMap((feed) => feed.shards.map(({ id, newest }) => [id, newest])));
     this.open(plan.position?.open(this.start));
     this.resume();
@@ -311,7 +309,7 @@ export class StreamSubscription {
    * @internal
    */
   rewind(isRollback: boolean): void {
-    if (!isPageBuild && isRollback) return void this.restart();
+    if (isRollback) return void this.restart();
     // The stored position may be gone with the rest.
     if (this.opening === undefined) this.storedPosition()?.catch((error) => this.fail(error));
     const feeds = this.selected();
@@ -351,7 +349,7 @@ export class StreamSubscription {
   private resume(): void {
     if (this.stopped || this.opening !== undefined) return;
     try {
-      if (!isPageBuild && this.isRolledBack && !this.readings.some(({ running }) => running)) this.startOver();
+      if (this.isRolledBack && !this.readings.some(({ running }) => running)) this.startOver();
       if (this.isRolledBack || this.opening !== undefined) return;
       this.find();
     } catch (error) {
@@ -440,7 +438,7 @@ export class StreamSubscription {
       const news = this.news;
       const batch = await this.nextBatch(reading);
       reading.since = batch[0]?.arrivedMs;
-      const reorder = isCore ? undefined : (this as { [reorderRecords]?: Reorder })[reorderRecords];
+      const reorder = (this as { [reorderRecords]?: Reorder })[reorderRecords];
       const reordered = reorder?.(batch, () => this.nextBatch(reading));
       for (const part of reordered === undefined ? [batch] : await reordered) {
         // The position must not pass a record that is delivered later.

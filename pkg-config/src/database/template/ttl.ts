@@ -1,5 +1,3 @@
-// The TTL settings of a template, on any backend.
-import { isPageBuild } from '../../base/edition.js';
 import { jsonCaller } from '../client/caller.js';
 import type { Backend } from '../engine/backend.js';
 import { tablesWithHeldTtl } from '../engine/restore-state.js';
@@ -63,7 +61,7 @@ export function adoptRestoredTtl(session: Session): void {
 
 /** Stores which tables the open templates pause, if that has changed. */
 export async function storePauses(backend: Backend): Promise<void> {
-  if (!isPageBuild && backend.session?.isOpen) adoptRestoredTtl(backend.session);
+  if (backend.session?.isOpen) adoptRestoredTtl(backend.session);
   if (!backend.session?.isOpen || backend.session.use(changedPauses) === undefined) return;
   const stored = backend.control('database.flush', [], async (session) => {
     session.change((engine) => {

@@ -1,6 +1,5 @@
 // Adds what a template has and a database lacks: tables, global and vector indexes, streams, TTL and PITR. It never removes or changes any.
 
-import { isPageBuild } from '../../base/edition.js';
 import type { StorageError } from '../../base/storage-error.js';
 import type { TableDescription } from '../../base/types/api.js';
 import type { OperationName } from '../client/operations.js';
@@ -108,7 +107,7 @@ async function upgradeTable(target: UpgradeTarget, wanted: TableDefinition, poli
   const allowed = existing && target.restored?.includes(TableName) ? { ...wanted, expiry: undefined } : wanted;
   if (existing === undefined) {
     // The new table may get its TTL only from the application after `upgrade`, which would take it for the restored one.
-    if (!isPageBuild && (target.restored?.includes(TableName) ?? true)) await target.forgetRestored?.(TableName);
+    if (target.restored?.includes(TableName) ?? true) await target.forgetRestored?.(TableName);
     existing = { ...wanted, expiry: undefined, recovery: undefined };
     await createTable(target, existing);
   }
@@ -143,7 +142,7 @@ async function upgradeTable(target: UpgradeTarget, wanted: TableDefinition, poli
     if (actual.expiry !== undefined) return '. The old TTL is still on, and deletes items. Disable it with updateTimeToLive()';
     if (isDeferred)
       return `. TTL is off, because it was changed recently. An opening ${changeableFrom(target, TableName)} will enable it`;
-    return !isPageBuild && allowed !== wanted ? '. After a restore, call UpdateTimeToLive' : '';
+    return allowed !== wanted ? '. After a restore, call UpdateTimeToLive' : '';
   };
   const advice = isWithheld
     ? ". The database has a version, so only an opening with the application's version and upgrade changes this table"
@@ -183,7 +182,7 @@ async function stateAfterWait(target: UpgradeTarget, wanted: TableDefinition): P
     return Table.TableStatus === 'ACTIVE' ? 'backfilling' : 'changing';
   }
   const isReady = (table: Document): boolean =>
-    isActive(table) || (!isPageBuild && target.ignoresOtherIndexes === true && hasActiveIndexes(table, wanted));
+    isActive(table) || (target.ignoresOtherIndexes === true && hasActiveIndexes(table, wanted));
   await untilActive(target, TableName, Table, isReady);
   return 'active';
 }

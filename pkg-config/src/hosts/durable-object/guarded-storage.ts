@@ -3,7 +3,6 @@
 //
 // Both remove the latest writes first. So it is enough to check, before each request and each write, that the latest write is still there.
 
-import { isCore } from '../../base/edition.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { Settings } from '../../database/options/options.js';
 import { release } from '../../database/owner/sharing.js';
@@ -278,15 +277,13 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
   };
 
   get #canWriteNow(): boolean {
-    // It needs a `SnowglobeObject`.
-    if (isCore) return false;
     return this.#hasWritten && !this.lease.isRevoked && canPutNow(this.storage, this.#removals) && this.isIntactNow();
   }
 
   #append(key: string, bytes: Uint8Array): Promise<void> | undefined {
     this.#listed.delete(key);
     const value = this.#growing.grow(key, bytes) ?? this.#growing.begin(key, [bytes]);
-    if (isCore || value.length > this.maxAppendedBytes || !this.#canWriteNow) return this.#write(key, value);
+    if (value.length > this.maxAppendedBytes || !this.#canWriteNow) return this.#write(key, value);
     this.fingerprint.noteWrite(key, value);
     const written = this.writes.runDirect(key, () => putNow(this.storage, key, value));
     const note = (): undefined => {

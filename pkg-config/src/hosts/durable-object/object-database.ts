@@ -2,7 +2,6 @@
 // data. In both cases the next request reloads it, while clients, subscriptions and live queries stay valid.
 
 import { deferred } from '../../base/deferred.js';
-import { isCore } from '../../base/edition.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { clearHostTimeout, elapsedMs, hostMicrotask, hostTimeout } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
@@ -148,7 +147,7 @@ export class ObjectDatabase implements EngineSource {
 
   /** After a failed commit, a shard rejects reads too, and no timer retries it. So a request waits for a retry that is due. */
   get #dueCommitRetry(): Job | undefined {
-    if (isCore || !this.#isShardFailing) return undefined;
+    if (!this.#isShardFailing) return undefined;
     return [...this.#loaded!.persistence.jobs.own].find(({ kind, waitMs }) => kind === COMMIT_RETRY && waitMs === 0);
   }
 
@@ -302,7 +301,6 @@ export class ObjectDatabase implements EngineSource {
 
   /** Deletes what a failed atomic upgrade has written, and frees its engine. It never rejects. */
   async discardAttempt(): Promise<void> {
-    if (isCore) return;
     const loaded = this.#current;
     const attempt = loaded?.persistence.attempt;
     if (!attempt?.isActive) return;
@@ -326,8 +324,6 @@ export class ObjectDatabase implements EngineSource {
 
   /** Frees the engine, and runs `remove`, which deletes the stored data. Requests in flight fail, and later ones wait for it. */
   async discard(remove: () => Promise<unknown>): Promise<void> {
-    // Only a `SnowglobeObject` calls it.
-    if (isCore) return;
     this.pauses.interrupt();
     while (this.#loading !== undefined) await this.#loading.catch(() => {});
     this.discards += 1;

@@ -2,7 +2,6 @@
 // outside one cannot fire within it, and blocks all later timers. So a request must not depend on a timer, and a critical section must not
 // find one of ours. See "Critical sections" in docs/internals/durable-objects.md.
 import { deferred } from '../../base/deferred.js';
-import { isCore } from '../../base/edition.js';
 import { clearHostTimeout, elapsedMs, hostTimeout } from '../../base/host-timers.js';
 import { isWorkerd } from '../../base/workerd.js';
 import type { Pauses } from '../../database/options/host.js';
@@ -58,8 +57,6 @@ export class ObjectPauses implements Pauses {
 
   /** Runs a method of the host that opens a critical section. The timers are suspended until none is left. */
   around<Result>(open: () => Promise<Result>): Promise<Result> {
-    // Core has no `SnowglobeObject`.
-    if (isCore) return open();
     const ended = open();
     this.#sections += 1;
     this.#resetTimers();
@@ -72,7 +69,6 @@ export class ObjectPauses implements Pauses {
   }
 
   #resetTimers(): void {
-    if (isCore) return;
     for (const timer of this.#timers) {
       clearHostTimeout(timer.id);
       timer.id = this.#sections > 0 ? undefined : hostTimeout(timer.fire, Math.max(timer.dueAt - elapsedMs(), 0));
@@ -107,7 +103,6 @@ export class ObjectPauses implements Pauses {
 
   /** Waits for the disk. Unlike other storage calls, that lets a critical section open, which then holds back the result. */
   sync(storage: { sync(): Promise<void> }): Promise<void> {
-    if (isCore) return storage.sync();
     const { promise, resolve, reject } = deferred();
     const start = (): void => void storage.sync().then(resolve, reject);
     start();
@@ -144,7 +139,6 @@ export class ObjectPauses implements Pauses {
   }
 
   yieldJob(bytes: number): Promise<void> | undefined {
-    if (isCore) return undefined;
     this.#sliceBytes += bytes;
     this.#invocationBytes += bytes;
     if (this.#sliceBytes < SLICE_BYTES || !this.#mayYield) return undefined;
@@ -152,7 +146,6 @@ export class ObjectPauses implements Pauses {
   }
 
   async #endSlice(): Promise<void> {
-    if (isCore) return;
     const { jobs } = this.#sleepers;
     if (this.#invocationBytes >= INVOCATION_BYTES && this.nextInvocation !== undefined) {
       await this.sleep(ALARM_TIMEOUT_MS, jobs, this.nextInvocation());

@@ -1,7 +1,6 @@
 // The backend of a database that can be evicted. Each load gets a new session. Tasks wait in order while there is no verified one.
 
 import { withCause } from '../../base/cause.js';
-import { isCore } from '../../base/edition.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import { deserializeError } from '../../base/serialized-error.js';
@@ -193,7 +192,7 @@ export class ReloadingBackend extends SwitchingBackend {
 
   /** A task keeps the bytes of its request until it is settled. */
   override execute<Result>(request: EncodedRequest, reader: ResponseReader<Result>): Pending<Result> {
-    const rejection = isCore ? undefined : this.admit?.();
+    const rejection = this.admit?.();
     if (rejection !== undefined) return rejected(rejection);
     if (!isWorkerd) return super.execute(request, reader);
     this.check();
@@ -218,7 +217,7 @@ export class ReloadingBackend extends SwitchingBackend {
   ): Result {
     // Injected faults end with the instance.
     if (this.#loaded !== undefined && /^(cluster|faults)\./.test(name)) this.#loaded.lease.handover = undefined;
-    if (!isCore && isWorkerd && name === 'database.verify') {
+    if (isWorkerd && name === 'database.verify') {
       const checkStorage = () => this.#source.whenReady(() => {});
       return super.control(name, args, withLimitedRestarts(run, checkStorage)) as Result;
     }
@@ -226,7 +225,7 @@ export class ReloadingBackend extends SwitchingBackend {
     const cancelled = this.#cancelled;
     const slice = (progress: CompactionProgress): Result => {
       // A further task would create the database again.
-      if (!isCore && cancelled !== this.#cancelled) throw this.serviceError('InternalServerError', 500, this.#cancelled.reason);
+      if (cancelled !== this.#cancelled) throw this.serviceError('InternalServerError', 500, this.#cancelled.reason);
       return super.control(name, args, (session) => run(session, progress));
     };
     return compactInSlices(this.#source.pauses, slice, () => this.flush(), this.#source.closed.promise) as Result;
@@ -247,7 +246,6 @@ export class ReloadingBackend extends SwitchingBackend {
 
   /** Fails the tasks that are queued or get interrupted. Otherwise they would load a database that is being deleted, and so create it. */
   cancelTasks(reason: string): void {
-    if (isCore) return;
     this.#cancelled = { number: this.lastNumber, reason };
     for (const task of this.#queue.splice(0)) this.dispatch(task);
   }
@@ -261,9 +259,9 @@ export class ReloadingBackend extends SwitchingBackend {
       task.pending.onCancel = cancel;
       return;
     }
-    if (!isCore && task.kind === 'request') for (const listener of this.requestListeners) listener(task.request);
+    if (task.kind === 'request') for (const listener of this.requestListeners) listener(task.request);
     const { lease } = this.#loaded!;
-    lease.touch(!isCore && task.kind === 'request' ? task.startedAt : undefined);
+    lease.touch(task.kind === 'request' ? task.startedAt : undefined);
     // The response is decoded in the engine's memory, and application code that runs then could evict it.
     lease.depth += 1;
     this.runTask(session, task, (error) => {

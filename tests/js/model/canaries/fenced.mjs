@@ -31,7 +31,7 @@ const LATE_WRITES = { with: ['lateWrites'], without: ['shortJournal', 'smallCach
 export default {
   'ownership is checked after each batch': {
     file: LOG,
-    find: 'await this.fencing.refuseIfOvertaken(); if (!isCore && batches)',
+    find: 'await this.fencing.refuseIfOvertaken(); if (batches)',
     replace: 'if (!CANARY) $&',
   },
   'ownership is checked for a consistent read': {
