@@ -6,6 +6,7 @@ import { browserTestFlags } from './lib/browser-tests.mjs';
 import { biome, Checks, clippy, native, rustfmt, ToolMissing, tsc } from './lib/checks.mjs';
 import { inGroup } from './lib/cpu-time.mjs';
 import { fuzzManifest } from './lib/fuzz.mjs';
+import { checkImportCycles } from './lib/import-cycles.mjs';
 import { inRoot, pkg } from './lib/paths.mjs';
 import { run, runOpen } from './lib/run.mjs';
 import { filesUnder } from './lib/stamp.mjs';
@@ -34,6 +35,7 @@ const SOURCE_CHECKS = {
   rustfmt,
   'rustfmt for fuzz targets': () => rustfmt(...fuzzManifest),
   biome,
+  'import cycles': checkImportCycles,
   clippy: () => clippy(['--all-targets', ...native]),
   'clippy for wasm': async () => clippy(['--lib', ...browserTestFlags()], { env: await ensureToolchain() }),
   ruff: async () => runOpen(...(await pythonLinter('ruff', 'check'))),
