@@ -51,7 +51,7 @@ const CHUNKS = {
   'cloudflare-client': ['integrations/cloudflare/client.js'],
   owner: ['deployments/owner.js', 'deployments/directory.js'],
   encryption: ['database/storage/encryption/encrypted-storage.js'],
-  election: ['hosts/browser/tabs/tab.js', 'hosts/remote/connection.js'],
+  election: ['hosts/election/participant.js', 'hosts/remote/connection.js'],
   tabs: ['deployments/tabs.js', 'deployments/browser-storage.js'],
   // After the chunks that pages need, because it imports Node's modules.
   followers: ['deployments/followers.js'],

@@ -11,7 +11,7 @@ import { declaredTtlOf, storePauses } from '../database/template/ttl.js';
 import type { DatabaseHandle } from '../deployments/deployment.js';
 import { CLOSE_REPLICAS, Location, outdate } from '../deployments/locations.js';
 import { loadFeature } from '../deployments/platform.js';
-import { missingKeyError } from '../hosts/browser/tabs/options.js';
+import { missingKeyError } from '../hosts/election/options.js';
 import { migrate, readTemplate } from './migration.js';
 import { OpeningProgress } from './opening-progress.js';
 

@@ -72,7 +72,7 @@ import { type Fault, FaultControls, Faults } from '../emulator/cluster/faults.js
 import { type AutoscaleOptions, type Autoscaling, autoscaleRequest, autoscalingOf } from '../emulator/metrics/autoscale.js';
 import { Metrics } from '../emulator/metrics/metrics.js';
 import type { Member } from '../emulator/regions/joined-regions.js';
-import { inheritedOptions, sharedOptions } from '../hosts/browser/tabs/options.js';
+import { inheritedOptions, sharedOptions } from '../hosts/election/options.js';
 import type { ConnectOptions } from '../hosts/remote/connection.js';
 import { type Opening, serveOpening } from '../hosts/remote/opening-server.js';
 import { nextOwnerId } from '../hosts/remote/protocol.js';

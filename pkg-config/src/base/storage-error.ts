@@ -70,3 +70,5 @@ export async function fromStore<T>(store: string, work: Promise<T>): Promise<T> 
     throw storageError(store, cause);
   }
 }
+
+export const isBusy = (error: unknown): error is StorageError => error instanceof StorageError && error.reason === 'busy';

@@ -11,8 +11,8 @@ import { share } from '../database/owner/sharing.js';
 import { type StorageEvent, StorageEvents } from '../database/owner/storage-events.js';
 import type { StorageAdapter } from '../database/storage/adapter.js';
 import type { MasterKey } from '../database/storage/encryption/encrypted-storage.js';
-import { type Keys, type OpenLocal, Tab } from '../hosts/browser/tabs/tab.js';
 import { realHost } from '../hosts/directory/folder-host.js';
+import { type Keys, type OpenLocal, Participant } from '../hosts/election/participant.js';
 import type { SocketHost } from '../hosts/followers/address.js';
 import { directoryOptions } from '../hosts/followers/options.js';
 import { DirectorySite } from '../hosts/followers/site.js';
@@ -64,7 +64,7 @@ export async function openWithFollowers(
   site.backend.mayBeUpgrading = settings.upgrade !== undefined;
   site.graceMs = UPGRADE_GRACE_FACTOR * (interruptedUpgrades.get(settings.storage as object) ?? 0);
   interruptedUpgrades.delete(settings.storage as object);
-  const tab = await Tab.open(settings, site, directoryOptions(settings, seed), openLocal, keys)
+  const tab = await Participant.open(settings, site, directoryOptions(settings, seed), openLocal, keys)
     .finally(site.backend.keepAlive())
     .catch((error) => site.close(false).then(() => Promise.reject(error)));
   isOpen = true;
@@ -107,7 +107,7 @@ class SharedDirectory implements OpenDatabase {
   readonly #closed = deferred();
 
   constructor(
-    private readonly tab: Tab,
+    private readonly tab: Participant,
     private readonly site: DirectorySite,
     private readonly settings: Settings,
   ) {

@@ -10,11 +10,11 @@ import { IndexedDbStorage } from '../hosts/browser/indexeddb.js';
 import { noIndexedDb, refusalOf } from '../hosts/browser/indexeddb-connection.js';
 import { deleteShared } from '../hosts/browser/tabs/deletion.js';
 import { deleteFromOpfs, opfsSite } from '../hosts/browser/tabs/opfs-site.js';
-import { sharedOptions } from '../hosts/browser/tabs/options.js';
-import type { LeaderStorage, Site } from '../hosts/browser/tabs/site.js';
 import { indexedDbSite } from '../hosts/browser/tabs/site.js';
-import type { Keys, LockedDatabase, OpenLocal } from '../hosts/browser/tabs/tab.js';
-import { Tab } from '../hosts/browser/tabs/tab.js';
+import { sharedOptions } from '../hosts/election/options.js';
+import type { Keys, LockedDatabase, OpenLocal } from '../hosts/election/participant.js';
+import { Participant } from '../hosts/election/participant.js';
+import type { LeaderStorage, Site } from '../hosts/election/site.js';
 import type { HeldLock } from '../hosts/remote/web-lock.js';
 import type { Deployment, OpenDatabase, SnapshotSource } from './deployment.js';
 import { fromStorage, intoStorage, readKey, withIndexes } from './owner.js';
@@ -25,14 +25,14 @@ export const tabs: Deployment = { open: openTab, restore: restoreTab, delete: de
 const siteOf = ({ storage, name, readTimeoutMs }: Settings): Site =>
   storage === 'opfs' ? opfsSite(name) : indexedDbSite(name, readTimeoutMs);
 
-async function openTab(settings: Settings, seed: number | undefined): Promise<Tab> {
+async function openTab(settings: Settings, seed: number | undefined): Promise<Participant> {
   const keys: Keys = {
     encryptionKey: settings.encryptionKey,
     verify: async (leader) => leader['encryptionKey'] && unwrapKey(settings, leader['wrappedKey'] as Uint8Array | undefined),
   };
   const openLocal: OpenLocal = (...args) => openInTab(settings, siteOf(settings), keys, ...args);
   try {
-    const tab = await Tab.open(settings, siteOf(settings), sharedOptions(settings, seed), openLocal, keys);
+    const tab = await Participant.open(settings, siteOf(settings), sharedOptions(settings, seed), openLocal, keys);
     await checkKey(settings, tab);
     return tab;
   } catch (error) {
@@ -54,7 +54,7 @@ async function restoreTab(settings: Settings, seed: number | undefined, bytes: S
     return { ...stored, ownership: storage.ownership, lock: storage.lock, storage };
   };
   const openLocal: OpenLocal = (...args) => openInTab(settings, siteOf(settings), keys, ...args);
-  const tab = await Tab.restore(settings, siteOf(settings), sharedOptions(settings, seed), store, openLocal, keys);
+  const tab = await Participant.restore(settings, siteOf(settings), sharedOptions(settings, seed), store, openLocal, keys);
   return withIndexes(tab, settings);
 }
 
@@ -75,7 +75,7 @@ async function unwrapKey(settings: Settings, wrappedKey: Uint8Array | undefined)
  * The leader does not check a follower's key. If the key changes from now on, this tab is notified. A rotation goes through the leader,
  * which passes the current key to the tabs that have only a previous one.
  */
-async function checkKey(settings: Settings, tab: Tab): Promise<void> {
+async function checkKey(settings: Settings, tab: Participant): Promise<void> {
   const { name, encryptionKey } = settings;
   if (encryptionKey === undefined) return;
   try {

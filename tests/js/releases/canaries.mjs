@@ -35,7 +35,7 @@ const REPAIRS = {
 
 const HANDLES = {
   "an owner sweeps by its followers' versions and templates": {
-    file: 'hosts/browser/tabs/follower-schemas.js',
+    file: 'hosts/election/follower-schemas.js',
     find: '[...handles, schema]',
     replace: '(CANARY ? handles : $&)',
     failsWith: 'progress',

@@ -3,8 +3,8 @@
 import { deadlineTimer, delay, elapsedMs } from '../../base/host-timers.js';
 import { isPage } from '../../base/page-lifecycle.js';
 import { StorageError, storageError } from '../../base/storage-error.js';
-import { isWebKit } from '../../base/webkit.js';
-import { type Frame, isServerLost, withIndexedDb } from './indexeddb-frame.js';
+import { isServerLost, isWebKit } from '../../base/webkit.js';
+import { type Frame, withIndexedDb } from './indexeddb-frame.js';
 
 const ENTRIES = 'entries';
 const SCHEMA_VERSION = 1;
@@ -262,8 +262,6 @@ const stalledError = (name: string, ms: number): StorageError =>
     'busy',
     `IndexedDB did not respond within ${ms} ms (readTimeoutMs). A suspended tab may be blocking the database "${name}": switch to that tab, or close it`,
   );
-
-export const isBusy = (error: unknown): error is StorageError => error instanceof StorageError && error.reason === 'busy';
 
 export const noIndexedDb = (): StorageError => new StorageError('failed', 'IndexedDB is not available on this host');
 

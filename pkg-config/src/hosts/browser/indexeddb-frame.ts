@@ -1,10 +1,9 @@
 // Once WebKit has lost its network process, every later `indexedDB.open()` of a document fails. That of a new iframe works.
 // Pages reconnect by themselves from Safari 26.5, so this file can go with the support for earlier versions.
 // See "A lost network process" in docs/internals/ownership.md.
-import { isPage } from '../../base/page-lifecycle.js';
 
-/** Only the message identifies this `UnknownError`. It also matches a StorageError that wraps one, in any tab. */
-export const isServerLost = (error: unknown): boolean => /Indexed Database server lost/.test(Object(error).message);
+import { isPage } from '../../base/page-lifecycle.js';
+import { isServerLost } from '../../base/webkit.js';
 
 /** At most one for each document. */
 const frames = new WeakMap<Document, Frame>();

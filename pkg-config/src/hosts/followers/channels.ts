@@ -1,6 +1,6 @@
-// Presents the sockets of a handle to its `Tab` as the channels of a browser: one for all handles, and one for each follower.
+// Presents the sockets of a handle to its `Participant` as the channels of a browser: one for all handles, and one for each follower.
 import { isRecord } from '../../base/checks.js';
-import type { Channel } from '../browser/tabs/site.js';
+import type { Channel } from '../election/site.js';
 import type { FailoverBackend } from '../remote/failover.js';
 import type { Link, Message } from './link.js';
 import { MutexClient, MutexTable } from './mutexes.js';

@@ -3,7 +3,7 @@ import { shown } from '../../base/checks.js';
 import { whileOwnerStays } from '../../base/transient.js';
 import { ARCHIVE_DAYS, type Credentials, type Settings } from '../../database/options/options.js';
 import { isStorageAdapter } from '../../database/storage/adapter.js';
-import { optionMismatch, sharedOptions } from '../browser/tabs/options.js';
+import { optionMismatch, sharedOptions } from '../election/options.js';
 import type { SharedOptions } from '../remote/protocol.js';
 import { digestOf } from './address.js';
 

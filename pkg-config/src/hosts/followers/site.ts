@@ -3,9 +3,9 @@
 import { deadlineTimer } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { Settings } from '../../database/options/options.js';
-import type { Channel, LeaderStorage, Site } from '../browser/tabs/site.js';
 import { Folder } from '../directory/folder.js';
 import { named, newToken } from '../directory/folder-lock.js';
+import type { Channel, LeaderStorage, Site } from '../election/site.js';
 import type { HeldLock } from '../remote/web-lock.js';
 import { addressesOf, announcementOf, type SocketHost } from './address.js';
 import { DirectoryBackend } from './backend.js';

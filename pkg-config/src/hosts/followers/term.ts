@@ -4,11 +4,11 @@ import { backgroundTimeout, delay, elapsedMs } from '../../base/host-timers.js';
 import type { StorageError } from '../../base/storage-error.js';
 import type { Ownership } from '../../database/storage/ownership.js';
 import { revocableLock } from '../../database/storage/revocable-lock.js';
-import type { LeaderStorage } from '../browser/tabs/site.js';
 import type { Folder } from '../directory/folder.js';
 import { readLock } from '../directory/folder-holder.js';
 import { LOCK } from '../directory/folder-lock.js';
 import { PendingLock } from '../directory/folder-pending-lock.js';
+import type { LeaderStorage } from '../election/site.js';
 import type { HeldLock } from '../remote/web-lock.js';
 import type { Listener } from './listener.js';
 

@@ -2,7 +2,7 @@
 
 const FENCE = 'hosts/browser/indexeddb-fence.js';
 const FRAME = 'hosts/browser/indexeddb-frame.js';
-const TAB = 'hosts/browser/tabs/tab.js';
+const TAB = 'hosts/election/participant.js';
 const FAILOVERS = {
   with: ['freezes', 'pageCache', 'crashes', 'webLocks'],
   without: ['relaxed', 'upgrades', 'checkpoints', 'observers'],

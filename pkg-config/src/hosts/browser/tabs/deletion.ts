@@ -2,11 +2,12 @@
 // The rest is cleanup: it closes the database in all tabs, takes its lock, and drops the empty store.
 import { delay } from '../../../base/host-timers.js';
 import type { StorageError } from '../../../base/storage-error.js';
+import { isBusy } from '../../../base/storage-error.js';
+import { type Announcement, presenceLockName } from '../../election/participant.js';
 import { PortTransport } from '../../remote/transport.js';
 import { type HeldLock, holdLock, hostLocks, type LockManagerLike } from '../../remote/web-lock.js';
 import { IndexedDbStorage } from '../indexeddb.js';
-import { dropDatabase, isBusy, storeName } from '../indexeddb-connection.js';
-import { type Announcement, presenceLockName } from './tab.js';
+import { dropDatabase, storeName } from '../indexeddb-connection.js';
 
 const POLL_MS = 25;
 /** A leader that keeps the lock for longer is frozen. This exceeds the lease within which it responds from memory. */

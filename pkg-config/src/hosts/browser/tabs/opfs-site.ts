@@ -3,10 +3,11 @@
 import { delay } from '../../../base/host-timers.js';
 import { engineModule } from '../../../database/engine/engine.js';
 import { instantiate } from '../../../database/engine/wasm.js';
+import type { Site } from '../../election/site.js';
 import { type HeldLock, holdLock, hostLocks } from '../../remote/web-lock.js';
 import { OpfsStorage } from '../opfs.js';
 import { busyError, checkOpfs, isDataMissing, LOCK_POLL_MS, OpfsFile, tryRemoveFile, whenUnlocked } from '../opfs-file.js';
-import { browserSite, type Site } from './site.js';
+import { browserSite } from './site.js';
 
 /** The opening reports an error of the file. */
 type Attempt = OpfsFile | Error;

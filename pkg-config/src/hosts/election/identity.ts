@@ -1,7 +1,7 @@
 // The identity by which a tab detects that its database has been upgraded, or deleted and created again, also if it has missed the announcement.
-import { isIncomplete, type SchemaState } from '../../../database/engine/schema-policy.js';
-import { INCOMPLETE } from '../../../database/engine/schema-version.js';
-import type { SharedOptions } from '../../remote/protocol.js';
+import { isIncomplete, type SchemaState } from '../../database/engine/schema-policy.js';
+import { INCOMPLETE } from '../../database/engine/schema-version.js';
+import type { SharedOptions } from '../remote/protocol.js';
 
 /** The database that a tab works with. */
 export interface Identity extends SchemaState {

@@ -1,9 +1,9 @@
 // A leader that has lost IndexedDB for good may have the only engine, so it resigns only when a follower has shown that its own storage works.
 // Workers reconnect by themselves from Safari 27, so this file can go with the support for earlier versions.
 // See "A lost network process" in docs/internals/ownership.md.
-import { backgroundTimeout } from '../../../base/host-timers.js';
-import type { FailoverBackend } from '../../remote/failover.js';
-import { isServerLost } from '../indexeddb-frame.js';
+import { backgroundTimeout } from '../../base/host-timers.js';
+import { isServerLost } from '../../base/webkit.js';
+import type { FailoverBackend } from '../remote/failover.js';
 
 /** The pause between offers. One may be lost, or declined, and a follower's own storage may recover. */
 const OFFER_MS = 5_000;

@@ -1,9 +1,9 @@
 // The leader runs TTL for all tabs, by their versions and templates as well as its own.
-import { type HandleSchema, otherHandles, updateSweeps } from '../../../database/engine/schema-version.js';
-import type { Session } from '../../../database/engine/session.js';
-import { ANY_VERSION, type Settings } from '../../../database/options/options.js';
-import { storePauses } from '../../../database/template/ttl.js';
-import type { Hello } from '../../remote/protocol.js';
+import { type HandleSchema, otherHandles, updateSweeps } from '../../database/engine/schema-version.js';
+import type { Session } from '../../database/engine/session.js';
+import { ANY_VERSION, type Settings } from '../../database/options/options.js';
+import { storePauses } from '../../database/template/ttl.js';
+import type { Hello } from '../remote/protocol.js';
 
 export const schemaOf = ({ version, toolVersion, declaredTtl }: Settings): HandleSchema => ({
   version: version ?? toolVersion,

@@ -1,10 +1,10 @@
-import { shown } from '../../../base/checks.js';
-import { isCore } from '../../../base/edition.js';
-import { StorageError } from '../../../base/storage-error.js';
-import { whileOwnerStays } from '../../../base/transient.js';
-import { replicaMismatch } from '../../../database/engine/replica-hooks.js';
-import type { DatabaseOptions, Settings } from '../../../database/options/options.js';
-import type { SharedOptions } from '../../remote/protocol.js';
+import { shown } from '../../base/checks.js';
+import { isCore } from '../../base/edition.js';
+import { StorageError } from '../../base/storage-error.js';
+import { whileOwnerStays } from '../../base/transient.js';
+import { replicaMismatch } from '../../database/engine/replica-hooks.js';
+import type { DatabaseOptions, Settings } from '../../database/options/options.js';
+import type { SharedOptions } from '../remote/protocol.js';
 
 /** The options that must be equal in all tabs. `seed` is the application's option: without it, each tab draws its own. */
 export function sharedOptions(settings: Settings, seed: number | undefined): SharedOptions {

@@ -4,21 +4,21 @@
 // deleted is disconnected for good, so that none of its requests reaches the new one. The handles of a directory with
 // `followers` are tabs too.
 
-import { defersMessages } from '../../../base/channel-listener.js';
-import { isRecord } from '../../../base/checks.js';
-import { backgroundTimeout, clearHostTimeout, delay, elapsedMs, hostTimeout } from '../../../base/host-timers.js';
-import { isPage, onPageFrozen, onPageLeft, onPageRestored } from '../../../base/page-lifecycle.js';
-import { StorageError } from '../../../base/storage-error.js';
-import { isWebKit } from '../../../base/webkit.js';
-import { type HandleSchema, INCOMPLETE, newerVersionError, schemaState } from '../../../database/engine/schema-version.js';
-import type { Settings } from '../../../database/options/options.js';
-import { changeKeyOf } from '../../../database/owner/local-database.js';
-import type { StorageEvent, StorageEvents } from '../../../database/owner/storage-events.js';
-import { VersionChangeSignal } from '../../../database/owner/version-change.js';
-import type { MasterKey } from '../../../database/storage/encryption/encrypted-storage.js';
-import { ReadDeadline } from '../../../database/storage/read-deadline.js';
-import { storePauses } from '../../../database/template/ttl.js';
-import { FailoverBackend, type FencedDatabase } from '../../remote/failover.js';
+import { defersMessages } from '../../base/channel-listener.js';
+import { isRecord } from '../../base/checks.js';
+import { backgroundTimeout, clearHostTimeout, delay, elapsedMs, hostTimeout } from '../../base/host-timers.js';
+import { isPage, onPageFrozen, onPageLeft, onPageRestored } from '../../base/page-lifecycle.js';
+import { isBusy, StorageError } from '../../base/storage-error.js';
+import { isWebKit } from '../../base/webkit.js';
+import { type HandleSchema, INCOMPLETE, newerVersionError, schemaState } from '../../database/engine/schema-version.js';
+import type { Settings } from '../../database/options/options.js';
+import { changeKeyOf } from '../../database/owner/local-database.js';
+import type { StorageEvent, StorageEvents } from '../../database/owner/storage-events.js';
+import { VersionChangeSignal } from '../../database/owner/version-change.js';
+import type { MasterKey } from '../../database/storage/encryption/encrypted-storage.js';
+import { ReadDeadline } from '../../database/storage/read-deadline.js';
+import { storePauses } from '../../database/template/ttl.js';
+import { FailoverBackend, type FencedDatabase } from '../remote/failover.js';
 import {
   type Hello,
   isClientMessage,
@@ -27,12 +27,10 @@ import {
   type OwnerMessage,
   PROTOCOL,
   type SharedOptions,
-} from '../../remote/protocol.js';
-import { DatabaseServer, type Restartable, type Served } from '../../remote/server.js';
-import { PortTransport } from '../../remote/transport.js';
-import { type HeldLock, holdLock, isHeld } from '../../remote/web-lock.js';
-import { IndexedDbStorage } from '../indexeddb.js';
-import { isBusy } from '../indexeddb-connection.js';
+} from '../remote/protocol.js';
+import { DatabaseServer, type Restartable, type Served } from '../remote/server.js';
+import { PortTransport } from '../remote/transport.js';
+import { type HeldLock, holdLock, isHeld } from '../remote/web-lock.js';
 import { addFollowerSchema, schemaOf } from './follower-schemas.js';
 import { type Identity, identityOf, identityOptions, isReplaced, isUpgraded } from './identity.js';
 import type { Channel, LeaderStorage, Site } from './site.js';
@@ -96,7 +94,7 @@ interface Term {
   isOver: boolean;
 }
 
-export class Tab {
+export class Participant {
   readonly backend: FailoverBackend;
   readonly events: StorageEvents;
   readonly versionChange = new VersionChangeSignal();
@@ -113,7 +111,6 @@ export class Tab {
   /** For the leader's ownership checks. */
   readonly #deadline: ReadDeadline;
   /** The option `readTimeoutMs`. */
-  readonly #timeoutMs: number;
   /** The option `version`. */
   readonly #version: number | undefined;
   readonly #schema: HandleSchema;
@@ -186,7 +183,6 @@ export class Tab {
     this.#keys = keys;
     this.#database = settings.name;
     this.#deadline = new ReadDeadline(settings);
-    this.#timeoutMs = settings.readTimeoutMs;
     this.#version = settings.version;
     this.#schema = schemaOf(settings);
     this.#name = site.name;
@@ -208,8 +204,14 @@ export class Tab {
    *
    * @throws StorageError if it cannot be read, or is open in a tab that cannot share it; TypeError if the leader has other options
    */
-  static async open(settings: Settings, site: Site, options: SharedOptions, openLocal: OpenLocal, keys: Keys): Promise<Tab> {
-    const tab = new Tab(settings, site, options, openLocal, keys);
+  static async open(
+    settings: Settings,
+    site: Site,
+    options: SharedOptions,
+    openLocal: OpenLocal,
+    keys: Keys,
+  ): Promise<Participant> {
+    const tab = new Participant(settings, site, options, openLocal, keys);
     try {
       await new Promise<void>((resolve, reject) => {
         tab.#opening = { resolve, reject };
@@ -230,8 +232,8 @@ export class Tab {
     store: (notify: (event: StorageEvent) => void) => Promise<LockedDatabase>,
     openLocal: OpenLocal,
     keys: Keys,
-  ): Promise<Tab> {
-    const tab = new Tab(settings, site, options, openLocal, keys);
+  ): Promise<Participant> {
+    const tab = new Participant(settings, site, options, openLocal, keys);
     // Tabs that open the database meanwhile wait for this one.
     const term = tab.#beginTerm(undefined);
     try {
@@ -607,7 +609,7 @@ export class Tab {
   /** @throws StorageError if this tab cannot read the storage either */
   async #offerToLead(): Promise<void> {
     const instance = this.#identity?.instance;
-    const isDeleted = await IndexedDbStorage.isDeleted(this.#database, instance, this.#timeoutMs);
+    const isDeleted = await this.#site.direct?.isDeleted(instance);
     if (!this.#isFollower) return;
     // The leader cannot find that out.
     if (isDeleted) this.#announceCleared();
@@ -929,7 +931,7 @@ export class Tab {
       );
     }
     // A failing storage shows at the opening.
-    const failure = await IndexedDbStorage.probe(this.#database, this.#timeoutMs).catch((error) => error);
+    const failure = await this.#site.direct?.probe().catch((error) => error);
     const isCurrent = (): boolean => this.#isFollower && request === this.#lockRequest;
     // A leader that has responded meanwhile was only slow.
     if (this.#hasHeardLeader || !isCurrent() || request.signal.aborted) return;
