@@ -13,11 +13,10 @@ export function decompress(chunks: AsyncIterable<Uint8Array>, compression = 'NON
 
 /** A gzip file may have several members, as `cat` and bgzip write it. The standard stream rejects those, and so does Node's from version 24. */
 function decompressGzip(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
-  // Node 20 has no `navigator`.
-  const node = /^Node\.js/.test(globalThis.navigator?.userAgent ?? 'Node.js') ? globalThis.process : undefined;
-  if (node?.getBuiltinModule === undefined) return pipeThrough(chunks, new DecompressionStream('gzip'), SLICE_BYTES);
-  const gunzip = node.getBuiltinModule('node:zlib').createGunzip();
-  const stream = node.getBuiltinModule('node:stream').Duplex.toWeb(gunzip) as unknown as DecompressionStream;
+  if (!globalThis.navigator?.userAgent.startsWith('Node.js'))
+    return pipeThrough(chunks, new DecompressionStream('gzip'), SLICE_BYTES);
+  const gunzip = globalThis.process.getBuiltinModule('node:zlib').createGunzip();
+  const stream = globalThis.process.getBuiltinModule('node:stream').Duplex.toWeb(gunzip) as unknown as DecompressionStream;
   return checkingPadding(chunks, gunzip, (input) => pipeThrough(input, stream, SLICE_BYTES));
 }
 
