@@ -1,5 +1,5 @@
 // Which bundle this code is in. The bundles of `snowglobe/core` are built from the same sources with these constants replaced, so the
-// bundler removes the branches that they rule out: see scripts/setup/bundles.mjs.
+// bundler removes the branches that they rule out. "The core entry" in docs/internals/build.md says where they may be tested.
 
 /** True in `snowglobe/core`. */
 export const isCore: boolean = false;
