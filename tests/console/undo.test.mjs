@@ -210,6 +210,20 @@ test('an index and a table return with their capacity and auto scaling', async (
   assert.deepEqual(await settings(), expected);
 });
 
+test('a capacity that a program has changed since is not undone', async (t) => {
+  const TableName = 'Resized';
+  const client = clientOf(server);
+  await client.createTable({ TableName, ...KEYS, ProvisionedThroughput: units(3) });
+  await documents.put({ TableName, Item: { id: 'a' } });
+  const page = await open(`/table/${TableName}/capacity?mode=provisioned&write=7-1-9-50`);
+  t.after(() => page.close());
+  await press(page, 'Apply settings');
+  await told(page, 'Updated the capacity');
+  await client.updateTable({ TableName, ProvisionedThroughput: units(40) });
+  await new Drawer(page).undo(/the capacity has been changed since/);
+  assert.equal((await client.describeTable({ TableName })).Table.ProvisionedThroughput.WriteCapacityUnits, 40);
+});
+
 test('pressing Create backup or Save view type twice writes once', async (t) => {
   const page = await withTable(t, 'Twice', []);
   const sent = [];
@@ -251,9 +265,8 @@ test('a suspended server is reported, and a switch keeps the value of the databa
   own.process.kill('SIGSTOP');
   try {
     await Promise.all([page.waitForRequest(asks('UpdateTable')), protection.click()]);
-    await page.clock.fastForward(30_000);
+    await page.clock.runFor(30_000);
     await told(page, /Turning on deletion protection failed: .* is not responding.*may have been applied/);
-    await page.clock.fastForward(5_000);
     await away.waitFor();
     await shot(page, 'not-responding');
     assert.deepEqual([await protection.isChecked(), await protection.isEnabled()], [false, true]);

@@ -60,11 +60,15 @@ export async function send(operation: string, input: Document, region: Backend):
 export function withDeadline<Output>(region: Backend, request: (signal: AbortSignal) => Promise<Output>): Promise<Output> {
   const controller = new AbortController();
   const { promise: overdue, reject } = Promise.withResolvers<never>();
-  const timer = setTimeout(() => {
+  // It counts ticks, so that a jump of the clock, as after a frozen tab, fails no request whose response is about to arrive.
+  let seconds = 0;
+  const timer = setInterval(() => {
+    seconds += 1;
+    if (seconds < DEADLINE_SECONDS) return;
     reject(new Error(`${region.label} is not responding (no response within ${DEADLINE_SECONDS} seconds)`));
     controller.abort();
-  }, DEADLINE_SECONDS * 1_000);
-  return Promise.race([overdue, request(controller.signal)]).finally(() => clearTimeout(timer));
+  }, 1_000);
+  return Promise.race([overdue, request(controller.signal)]).finally(() => clearInterval(timer));
 }
 
 interface ConsumedCapacity {
