@@ -38,6 +38,11 @@ test('the region in the browser is asked as the endpoint is', async (t) => {
   }
 });
 
+test('a statement with curly quotes fails with the remedy', async (t) => {
+  const page = await films(t, `?${new URLSearchParams({ q: 'SELECT * FROM Movie WHERE title = ‘Speed’' })}`);
+  await said(page, /^ValidationException.*PartiQL requires straight quotes/);
+});
+
 test('a question stands in the address, and the way back leads to the one before', async (t) => {
   const page = await films(t, '?q=genre+%3D+Western+imdbRating+%3E%3D+8&sort=-imdbRating');
   await said(page, /^Query.*ByGenre · Partition key: genre · Sort key: imdbRating/);

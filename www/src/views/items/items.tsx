@@ -63,9 +63,7 @@ export function Items({ table }: { table: TableDescription }) {
   const isNearest = answer?.operation === 'SearchVectors';
   const isGrouped = group === undefined ? isSingleTable(table) && !isKvTable(table) : group === 'on';
   const index = answer?.plan?.index;
-  const schema = index !== undefined && 'KeySchema' in index ? index.KeySchema : answer?.plan?.table.KeySchema;
-  // A statement's rows may lack the keys, and a vector search is ordered by distance.
-  const grouping = isGrouped && !isNearest ? schema : undefined;
+  const grouping = isGrouped ? answer?.grouping : undefined;
   // The rows of a statement or an index may lack attributes, and would look unreadable.
   const showsEntries = isKvTable(table) && answer?.plan !== undefined && index === undefined && !isGrouped;
   const columns = useMemo(() => {
