@@ -105,6 +105,13 @@ test('after a restart, a policy is shown without traffic, and can be ended', asy
   await policy.waitFor({ state: 'detached' });
   await page.getByRole('button', { name: /^Undo/ }).click();
   await policy.waitFor();
+  await page.getByRole('link', { name: 'Edit capacity' }).click();
+  await page.locator('form').getByText('Capacity is not enforced').waitFor();
+  await shot(page, 'settings-unenforced');
+  await page.getByRole('link', { name: 'Create table' }).click();
+  await page.locator('.billing').getByRole('radio', { name: 'Provisioned' }).click();
+  await page.locator('.billing').getByText('Capacity is not enforced').waitFor();
+  await shot(page, 'create-unenforced');
   await page.close();
 });
 

@@ -3,6 +3,7 @@ import { Field } from '../../parts/field.js';
 import { CountInput, RESOURCE_NAME } from '../../parts/inputs.js';
 import { Problem } from '../../parts/problem.js';
 import { Segments } from '../../parts/segments.js';
+import { Unenforced } from '../../parts/unenforced.js';
 import { supports } from '../../state/target.js';
 import { TableKeyFields } from '../table/keys/table-key-fields.js';
 import type { Problems } from './create.js';
@@ -99,6 +100,7 @@ function Billing({ request, problem, onChange }: Pick<FormProps, 'request' | 'on
           ))}
         </div>
       )}
+      {mode === 'PROVISIONED' && <Unenforced />}
       <Problem words={problem} />
     </fieldset>
   );

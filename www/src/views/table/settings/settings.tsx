@@ -5,6 +5,7 @@ import { Field } from '../../../parts/field.js';
 import { CountInput } from '../../../parts/inputs.js';
 import { Problem } from '../../../parts/problem.js';
 import { Segments } from '../../../parts/segments.js';
+import { Unenforced } from '../../../parts/unenforced.js';
 import { useAction } from '../../../state/action.js';
 import { address } from '../../../state/route.js';
 import { supports } from '../../../state/target.js';
@@ -68,6 +69,7 @@ function Capacity({ table }: { table: TableDescription }) {
           </Field>
         </div>
       )}
+      {mode === 'PROVISIONED' && <Unenforced />}
       {supports('metrics') && (
         <small>
           To compare costs or set up auto scaling, use the{' '}
