@@ -80,6 +80,10 @@ test('why an index is rejected stands beside it', async () => {
   await button(page, 'Create index').click();
   await alerts.filter({ hasText: 'ValidationException' }).waitFor();
   assert.equal(await alerts.count(), 1);
+  // Two empty names are not one attribute.
+  await page.getByLabel('Index partition key', { exact: true }).clear();
+  await page.getByLabel('Index sort key', { exact: true }).fill('unknown');
+  assert.equal(await page.getByLabel('Index sort key: type').inputValue(), 'S');
   await page.close();
 });
 

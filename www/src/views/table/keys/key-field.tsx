@@ -23,7 +23,8 @@ export function KeyField({ label, hint, problem, name, typeOf, known = [], isFix
   const id = useId();
   // While `orderDate` is typed, the name passes through `order`, and borrows its type. The field's own type returns afterwards.
   const [last, setLast] = useState<{ readonly name: string; readonly shown: KeyType; readonly own: KeyType }>();
-  const type = typeOf(name) ?? (last?.name === name ? last.shown : 'S');
+  const typeFor = (typed: string) => (typed === '' ? undefined : typeOf(typed));
+  const type = typeFor(name) ?? (last?.name === name ? last.shown : 'S');
   const own = last?.name === name && last.shown === type ? last.own : type;
   const change = (next: string, shown: KeyType, chosen: KeyType) => {
     setLast({ name: next, shown, own: chosen });
@@ -39,7 +40,7 @@ export function KeyField({ label, hint, problem, name, typeOf, known = [], isFix
           list={id}
           aria-invalid={problem !== undefined}
           {...(isRequired && required('Enter the name of an attribute'))}
-          onInput={({ currentTarget: { value } }) => change(value, typeOf(value) ?? own, own)}
+          onInput={({ currentTarget: { value } }) => change(value, typeFor(value) ?? own, own)}
         />
       </Field>
       <select
