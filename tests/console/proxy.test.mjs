@@ -99,6 +99,10 @@ test('shows only the supported views, and sends nothing unless asked', async (t)
     .getByText(/^Saved/)
     .waitFor();
   assert.deepEqual((await doc.scan({ TableName: 'Note' })).Items, [{ id: 'a', text: 'edited' }]);
+  await doc.put({ TableName: 'Note', Item: { id: 'a', added: 'theirs' } });
+  await page.getByTestId('backend').click();
+  await page.getByRole('banner').getByRole('button', { name: 'Refresh' }).click();
+  assert.equal(await page.getByTestId('drawer').getByLabel('added', { exact: true }).inputValue(), 'theirs');
 });
 
 test('explains an unreachable endpoint and rejected credentials, and never asks for keys', async (t) => {

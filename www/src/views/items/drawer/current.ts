@@ -27,35 +27,36 @@ export interface Newer {
  */
 export function useCurrent(table: TableDescription, opened: Opened | undefined, query: unknown): Newer | undefined {
   const [found, setFound] = useState<Newer>();
-  const latestQuery = useRef(query);
-  latestQuery.current = query;
   const region = backend.value;
   const editing = opened?.editing;
+  const lastQuery = useRef(query);
+  const meteredQuery = isMetered(region) ? query : undefined;
   useEffect(() => {
+    const isAskedAgain = lastQuery.current !== undefined && lastQuery.current !== query;
+    lastQuery.current = query;
     if (opened?.key === undefined || region === undefined) return;
     const { key, reopen } = opened;
-    const causes = () =>
-      isMetered(region) ? [latestQuery.current] : [versionOf(table.TableName), polls.peek(), editing?.read.peek()];
-    let seen = isMetered(region) ? causes() : [];
+    let seen: readonly unknown[] = [];
     let isLate = false;
     const check = async () => {
-      const [current, read] = [causes(), editing?.read.peek()];
-      if (current.every((cause, at) => cause === seen[at]) || editing?.isBusy.peek()) return;
-      // The console reports an outage elsewhere, and a read that may be billed is not retried.
+      const read = editing?.read.peek();
+      const causes = [versionOf(table.TableName), polls.peek(), read];
+      if (causes.every((cause, at) => cause === seen[at]) || editing?.isBusy.peek()) return;
+      // The console reports an outage elsewhere.
       const [result] = await Promise.allSettled([readCurrent(table, key, region)]);
-      if (isLate || editing?.isBusy.peek()) return;
-      if (result.status === 'fulfilled' || isMetered(region)) seen = current;
-      if (result.status === 'rejected') return;
+      if (isLate || result.status === 'rejected' || editing?.isBusy.peek()) return;
+      seen = causes;
       const now = result.value;
       if (editing === undefined && now !== undefined) reopen();
       setFound(read === undefined || (now !== undefined && isSameItem(now, read)) ? undefined : { read, now });
     };
-    const stop = repeatWhileVisible(PAUSE_MS, check);
+    if (isMetered(region) && isAskedAgain) void check();
+    const stop = isMetered(region) ? undefined : repeatWhileVisible(PAUSE_MS, check);
     return () => {
       isLate = true;
-      stop();
+      stop?.();
     };
-  }, [opened, region]);
+  }, [opened, region, meteredQuery]);
   const newer = found !== undefined && found.read === editing?.read.value ? found : undefined;
   const next = editing !== undefined && isAutoRefreshing.value && isIdle(editing) ? newer?.now : undefined;
   useLayoutEffect(() => {
