@@ -1,7 +1,6 @@
 // The workload of the section `kv`, for Node and Deno: 100 objects of about 200 bytes under one prefix.
 
 import assert from 'node:assert/strict';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { measure } from '../rounds.mjs';
 
 export const KEYS = 100;
@@ -92,11 +91,7 @@ export async function measureCallers(stores, rounds) {
   const subjects = Object.entries(stores).map(([name, { get, set }]) => {
     async function run(round) {
       async function caller(_, id) {
-        for (let n = 0; n < WRITES_PER_CALLER; n++) {
-          // Each request of a server arrives in a task of its own.
-          await nextTurn();
-          await set(`${id}-${n}`, user(round));
-        }
+        for (let n = 0; n < WRITES_PER_CALLER; n++) await set(`${id}-${n}`, user(round));
       }
       await Promise.all(Array.from({ length: 32 }, caller));
       assert.deepEqual(await get('7-7'), user(round), name);
