@@ -11,6 +11,7 @@ export const RUNS = [
   'first',
   'stored indexeddb --rounds 16',
   'kv --rounds 30',
+  'kv-memory kv-callers --rounds 20',
   'kv-hot-key --rounds 15',
   'directory --scale 0.25 --turns 10 --subjects snowglobe,better-sqlite3,classic-level',
   'edge-calls edge-concurrent --rounds 20',
@@ -44,6 +45,7 @@ const large = byColumn('A directory: elapsed time', 'better-sqlite3');
 const resources = byColumn('A directory: latency and resources', 'better-sqlite3');
 const keyv = byRow('Key-value store', '@keyv/sqlite', 'snowglobe/kv');
 const denoKv = (own) => byRow('Key-value store in Deno', 'Deno KV', `snowglobe/kv ${own}`);
+const callers = (peer) => byRow('Independent callers', peer, 'snowglobe/kv');
 const hotKey = byRow('One key in Deno', 'Deno KV', 'snowglobe/kv in a directory');
 
 const testFile = (way) => (title, column) => ({
@@ -106,6 +108,12 @@ export const TABLES = {
     denoKv('in a directory')('Key-value store in Deno: set', 'set'),
     denoKv('in a directory')('Key-value store in Deno: transaction on two keys', 'transaction'),
     hotKey('Key-value store in Deno: 100 concurrent transactions on one key', '100 transactions'),
+  ],
+  'Key-value store in memory': 'Key-value store in memory: CPU time',
+  'Independent callers': [
+    callers('node:sqlite')('In Node', '32 callers'),
+    callers('classic-level')('The same', '32 callers'),
+    byRow('Independent callers in Deno', 'Deno KV', 'snowglobe/kv in a directory')('In Deno', '32 callers'),
   ],
   Browsers: [
     firstVisit('Import of core to first put, in a new profile, over loopback', 'Median'),

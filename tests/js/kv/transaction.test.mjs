@@ -118,6 +118,20 @@ test('a missing await rejects it, and stores nothing', async (t) => {
   assert.deepEqual(await keysOf(kv.scan()), []);
 });
 
+test('a forgotten helper that writes after a few microtasks rejects it', async (t) => {
+  const { kv } = await memoryKv(t);
+  async function helper(tx) {
+    for (let left = 10; left > 0; left--) await undefined;
+    tx.set('b', 1);
+  }
+  const forgetful = (tx) => {
+    tx.set('a', 1);
+    helper(tx).catch(() => {});
+  };
+  await assert.rejects(kv.transaction(forgetful), /^TypeError.*await each read/);
+  assert.deepEqual(await keysOf(kv.scan()), []);
+});
+
 test('a write beside a read that other code waits for is rejected, whatever that code does next', async (t) => {
   const { kv } = await memoryKv(t);
   await kv.set('stock', 5);

@@ -40,8 +40,8 @@ export function itemKey(key: string): ItemKey {
 
 /** 96 bits in base64url. */
 const VERSION_LENGTH = 16;
-/** One call for 32 versions costs about as much as one for a single version. */
-const randomBytes = new Uint8Array(32 * 12);
+/** One call for 128 versions costs little more than one for a single version. */
+const randomBytes = new Uint8Array(128 * 12);
 const pool = { text: '', at: 0, drawnAt: 0 };
 
 export function newVersion(): string {

@@ -83,20 +83,20 @@ export function openStore(
     async increment(key, options) {
       guard.check('increment', 'write');
       const { by = 1, ttlMs } = checked(options, 'by', 'ttlMs');
-      return increment(client, itemKey(key), by, ttlMs);
+      return await increment(client, itemKey(key), by, ttlMs);
     },
     async update(key, fn, options) {
       guard.check('update', 'write');
       const Key = itemKey(key);
       const { ttlMs } = checked(options, 'ttlMs');
       expectFunction('fn', fn);
-      return update(client, Key, (value) => guard.run('update', fn, value as never), ttlMs);
+      return await update(client, Key, (value) => guard.run('update', fn, value as never), ttlMs);
     },
     async transaction(fn, options?: unknown) {
       const isInUpdate = guard.check('transaction', 'read');
       expectFunction('fn', fn);
       expect(options === undefined, 'options', 'omitted');
-      return transaction(client, lock, (tx) => guard.run('transaction', fn, tx), isInUpdate);
+      return await transaction(client, lock, (tx) => guard.run('transaction', fn, tx), isInUpdate);
     },
     list: (prefix, options = {}) => iterate(client, prefix, entryOf<never>, options),
     async *scan(prefix = '', options?: unknown) {

@@ -27,6 +27,8 @@ import type { KvTransaction } from './types.js';
 const KEYS_MAX = 100;
 /** Where a commit locks its items, as on AWS, retries that share a turn cancel each other. After this many cancellations, one runs alone. */
 const CANCELLATIONS_MAX = 3;
+/** A commit waits so long, because a late call reveals a forgotten helper only if it comes first. */
+const GRACE_MICROTASKS = 8;
 
 /** An attempt's use of a key. */
 interface Access {
@@ -196,11 +198,12 @@ export async function transaction<Result>(
       writes = accesses.filter(({ write }) => write && hasReturned);
       if (isInUpdate && writes.length > 0) throw nestedCallError('transaction', 'update');
       // A failed read ends the transaction, even if the function has caught its error.
-      await Promise.all(reads.map(({ read }) => read));
+      if (reads.some(({ version }) => version === undefined)) await Promise.all(reads.map(({ read }) => read));
+      for (let left = GRACE_MICROTASKS; left > 0; left--) await undefined;
       const isIncomplete = writes.length > 0 && attempt.unawaitedReads > 0;
       // An empty call passes each queue on its own, so the commit follows the earlier calls, and no two transactions can deadlock.
       const blocked = writes.filter(({ Key }) => client.queueOf(Key).blocker(Key.sk));
-      await Promise.all(blocked.map(({ Key }) => client.enqueue(Key, 'write', async () => {})));
+      if (blocked.length > 0) await Promise.all(blocked.map(({ Key }) => client.enqueue(Key, 'write', async () => {})));
       client.check();
       // Reads from different instants can cause an error, so even an error counts only if they are consistent.
       const isConsistent =
