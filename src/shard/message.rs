@@ -259,14 +259,6 @@ impl Node {
         reply
     }
 
-    /// Sends a message that earlier releases lack. They reply `Busy`, which becomes `None`.
-    pub async fn call_if_known<M: Rpc>(self: &Rc<Self>, to: ShardNumber, message: M) -> Reply<Option<M::Reply>> {
-        match self.call(to, message).await {
-            Err(Fault::Busy) => Ok(None),
-            reply => reply.map(Some),
-        }
-    }
-
     fn observe(&self, peer: ShardNumber, stamp: &[u8]) {
         if let Some(stamp) = decode(stamp) {
             rollback::observe(self, peer, &stamp);

@@ -148,7 +148,7 @@ pub async fn plan(node: &Rc<Node>, request: Request<'_>) -> Reply<Result<Plan, E
     };
     let transitions = match is_in(Canary::SkipTransitions) {
         true => Vec::new(),
-        false => node.call_if_known(ROOT, settle).await?.unwrap_or_default(),
+        false => node.call(ROOT, settle).await?,
     };
     if node.definitions().version != definitions.version {
         return Err(Fault::Busy);

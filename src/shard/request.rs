@@ -82,15 +82,13 @@ impl MeteredForward {
 
 /// Forwards a request once.
 async fn send(node: &Rc<Node>, lead: ShardNumber, request: Request<'_>) -> Reply<ByteBuf> {
-    let has_units = node.executor().pending.receipts.has_units;
-    if has_units {
-        let message = MeteredForward(Forward::new(node, request));
-        if let Some((response, half_units)) = node.call_if_known(lead, message).await? {
-            node.executor().pending.receipts.issue_forwarded(half_units);
-            return Ok(response);
-        }
+    let message = Forward::new(node, request);
+    if !node.executor().pending.receipts.has_units {
+        return node.call(lead, message).await;
     }
-    node.call(lead, Forward::new(node, request)).await
+    let (response, half_units) = node.call(lead, MeteredForward(message)).await?;
+    node.executor().pending.receipts.issue_forwarded(half_units);
+    Ok(response)
 }
 
 fn accesses_items(operation: Operation) -> bool {

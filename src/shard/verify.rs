@@ -9,7 +9,7 @@
 //! Nothing is stored. After a restart, a split or a change of the catalog during the cut, the comparison starts over.
 //!
 //! A repeated message can begin a dropped comparison again, on a later snapshot that is not part of the cut. So each shard returns a nonce in
-//! steps 1 and 3, and the comparison also starts over if their sums differ. Earlier releases return none, and ignore it.
+//! steps 1 and 3, and the comparison also starts over if their sums differ.
 
 use super::backfill::SLICE_PAUSE;
 use super::map::{HashRange, ROOT, ShardNumber};
@@ -243,35 +243,34 @@ pub async fn expire(node: Rc<Node>) {
     }
 }
 
-/// Runs one step on these shards, and adds up their results. `None` if one has an earlier release.
+/// Runs one step on these shards, and adds up their results.
 async fn on_all(
     node: &Rc<Node>,
     shards: &[Report],
     (id, catalog): (u64, u64),
     step: CompareStep,
-) -> Reply<Option<Differences>> {
+) -> Reply<Differences> {
     let on_one = async |report: &Report| loop {
         let expected = (catalog, report.range);
-        match node.call_if_known(report.shard, Compare { id, expected, step }).await? {
-            Some(Compared::Done(differences)) => return Ok(Some(differences)),
-            Some(Compared::Unfinished) => {}
-            Some(Compared::Interrupted) => return Err(Fault::Busy),
-            None => return Ok(None),
+        match node.call(report.shard, Compare { id, expected, step }).await? {
+            Compared::Done(differences) => return Ok(differences),
+            Compared::Unfinished => {}
+            Compared::Interrupted => return Err(Fault::Busy),
         }
     };
     let mut sums = Differences::new();
     for reply in node.join(shards.iter().map(on_one)).await {
-        let Some(differences) = reply? else { return Ok(None) };
+        let differences = reply?;
         sums.resize(sums.len().max(differences.len()), Some(0));
         for (sum, difference) in sums.iter_mut().zip(differences) {
             *sum = sum.zip(difference).map(|(sum, own)| sum.wrapping_add(own));
         }
     }
-    Ok(Some(sums))
+    Ok(sums)
 }
 
 /// One attempt. The root is first, so that concurrent comparisons cannot hold back each other's index changes.
-async fn compare(node: &Rc<Node>, shards: &[Report], catalog: u64) -> Reply<Option<Differences>> {
+async fn compare(node: &Rc<Node>, shards: &[Report], catalog: u64) -> Reply<Differences> {
     let id = node.random().bits();
     let (root, others) = shards.split_at(shards.iter().take_while(|report| report.shard == ROOT).count());
     let (mut sums, mut nonces) = (Differences::new(), 0_u64);
@@ -284,10 +283,10 @@ async fn compare(node: &Rc<Node>, shards: &[Report], catalog: u64) -> Reply<Opti
         (shards, CompareStep::Read),
     ] {
         sums = match on_all(node, receivers, (id, catalog), step).await {
-            Ok(Some(sums)) => sums,
-            result => {
+            Ok(sums) => sums,
+            Err(fault) => {
                 on_all(node, shards, (id, catalog), CompareStep::Cancel).await.ok();
-                return result;
+                return Err(fault);
             }
         };
         if step == CompareStep::SnapshotTables {
@@ -295,7 +294,7 @@ async fn compare(node: &Rc<Node>, shards: &[Report], catalog: u64) -> Reply<Opti
         }
     }
     match sums.pop().flatten() == Some(nonces) {
-        true => Ok(Some(sums)),
+        true => Ok(sums),
         false => Err(Fault::Busy),
     }
 }
@@ -330,12 +329,7 @@ async fn attempt(node: &Rc<Node>) -> Reply<Vec<Problem>> {
     let (shards, error) = report::gather(node, Inspect::default(), report::TIMEOUT).await;
     error.map_or(Ok(()), Err)?;
     let definitions = node.definitions();
-    let Some(differences) = compare(node, &shards, definitions.version).await? else {
-        node.warn(&unavailable(
-            "verify() has not compared the GSIs with their tables, because a shard runs an earlier release",
-        ));
-        return Ok(Vec::new());
-    };
+    let differences = compare(node, &shards, definitions.version).await?;
     let indexes = active_indexes(&definitions.catalog).into_iter().zip(differences);
     let problems = indexes.filter_map(|((table, index), difference)| {
         let message = match difference {

@@ -79,28 +79,16 @@ async fn ask(node: &Rc<Node>, shard: ShardNumber, prepare: Prepare, wait: Option
         wait_micros: wait.map_or(0, Span::micros),
     };
     let vote = match wait {
-        Some(_) => node.call_if_known(shard, queued()).await.transpose(),
-        None => None,
-    };
-    let vote = match vote {
-        Some(vote) => vote,
+        Some(_) => node.call(shard, queued()).await,
         None => node.call(shard, prepare.clone()).await,
     };
-    // Earlier releases lack this message, so it is not the first choice.
-    if !grows
-        && matches!(
-            vote,
-            Err(Fault::Error(
-                Error::ServiceUnavailable(_) | Error::ThrottlingException { .. }
-            ))
-        )
-    {
-        return node
-            .call_if_known(shard, ShrinkingPrepare(queued()))
-            .await?
-            .map_or(vote, Ok);
+    match vote {
+        // The shard may be full.
+        Err(Fault::Error(Error::ServiceUnavailable(_) | Error::ThrottlingException { .. })) if !grows => {
+            node.call(shard, ShrinkingPrepare(queued())).await
+        }
+        vote => vote,
     }
-    vote
 }
 
 /// Asks for all locks. `grows` says whether the row at a position is put or updated. The shares that were not asked come last.
