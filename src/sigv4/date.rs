@@ -1,6 +1,6 @@
 //! Dates of signatures: `YYYYMMDD'T'HHMMSS'Z'` and seconds since the epoch, both ways.
 
-use crate::time::days_since_epoch;
+use crate::time::{date_of, days_since_epoch};
 
 const SECONDS_A_DAY: i64 = 86_400;
 
@@ -19,10 +19,10 @@ pub fn parse(text: &str) -> Option<i64> {
     };
     let (year, month, day) = (number(0..4)?, number(4..6)?, number(6..8)?);
     let (hour, minute, second) = (number(9..11)?, number(11..13)?, number(13..15)?);
-    let is_date = (1..=12).contains(&month) && (1..=31).contains(&day);
+    let days = days_since_epoch(year, month, day);
+    let is_date = date_of(days) == (year, month, day);
     let is_time = hour < 24 && minute < 60 && second <= 60;
-    (is_date && is_time)
-        .then(|| days_since_epoch(year, month, day) * SECONDS_A_DAY + hour * 3600 + minute * 60 + second)
+    (is_date && is_time).then_some(days * SECONDS_A_DAY + hour * 3600 + minute * 60 + second)
 }
 
 /// A date in ISO 8601's basic format.
@@ -31,24 +31,6 @@ pub fn format(epoch_seconds: i64) -> String {
     let second = epoch_seconds.rem_euclid(SECONDS_A_DAY);
     let (hour, minute, second) = (second / 3600, second / 60 % 60, second % 60);
     format!("{year:04}{month:02}{day:02}T{hour:02}{minute:02}{second:02}Z")
-}
-
-/// The inverse of [`days_since_epoch`].
-fn date_of(days: i64) -> (i64, i64, i64) {
-    let days = days + 719_468;
-    let era = days.div_euclid(146_097);
-    let day_of_era = days.rem_euclid(146_097);
-    let year_of_era = (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let from_march = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * from_march + 2) / 5 + 1;
-    let month = if from_march < 10 {
-        from_march + 3
-    } else {
-        from_march - 9
-    };
-    let year = year_of_era + era * 400 + i64::from(month <= 2);
-    (year, month, day)
 }
 
 #[cfg(test)]
@@ -72,6 +54,10 @@ mod tests {
             "20150830T123600",
             "2015-08-30T12:36:00Z",
             "20151330T123600Z",
+            "20150231T123600Z",
+            "21000229T123600Z",
+            "20150800T123600Z",
+            "20150030T123600Z",
             "2015083+T123600Z",
         ] {
             assert_eq!(parse(text), None, "{text}");

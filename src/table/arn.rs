@@ -1,6 +1,7 @@
 //! Amazon Resource Names. The engine is one region under whatever name a caller knows it by, so names follow the request.
 
 use super::{BackupId, IndexName, TableName, Transfer, TransferKind, Uuid};
+use crate::time::date_of;
 use std::fmt;
 use std::rc::Rc;
 use xxhash_rust::xxh3::xxh3_128;
@@ -73,7 +74,7 @@ pub struct Label(pub u64);
 impl fmt::Display for Label {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (days, in_day) = (self.0 / 86_400_000, self.0 % 86_400_000);
-        let (year, month, day) = civil(days);
+        let (year, month, day) = date_of(days.cast_signed());
         let (seconds, millis) = (in_day / 1000, in_day % 1000);
         let (hour, minute, second) = (seconds / 3600, seconds / 60 % 60, seconds % 60);
         write!(
@@ -102,20 +103,6 @@ impl fmt::Display for Second {
         let label = Label(self.0.saturating_mul(1000)).to_string();
         write!(f, "{}Z", label.split('.').next().unwrap_or_default())
     }
-}
-
-/// Year, month and day of a day counted from the epoch, in the proleptic Gregorian calendar. Years are counted from March, so that
-/// the leap day is the last of a year and the months before it have a regular pattern of 153 days in five.
-fn civil(days_since_epoch: u64) -> (u64, u64, u64) {
-    let days = days_since_epoch + 719_468;
-    let (era, day_of_era) = (days / 146_097, days % 146_097);
-    let year_of_era = (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let shifted = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * shifted + 2) / 5 + 1;
-    let month = if shifted < 10 { shifted + 3 } else { shifted - 9 };
-    let year = era * 400 + year_of_era + u64::from(month <= 2);
-    (year, month, day)
 }
 
 #[cfg(test)]
