@@ -24,7 +24,7 @@ const NATIVE_CHECKS = {
 };
 
 const PACKAGE_CHECKS = {
-  'types: tests': () => tsc('tsconfig.tests.json'),
+  'types: tests': () => tsc('tests', 'tsconfig.tests.json'),
   'types: console': () => tsc('www', 'tsconfig.json'),
   'API tests': () =>
     runOpen(process.execPath, [

@@ -9,7 +9,7 @@ import { pythonLinter } from './setup/python.mjs';
 await main(async () => {
   await ensureNpm();
   const rust = await runOpen('cargo', ['fmt']);
-  const fuzz = await runOpen('cargo', ['fmt', '--manifest-path', inRoot('fuzz', 'Cargo.toml')]);
+  const fuzz = await runOpen('cargo', ['fmt', '--manifest-path', inRoot('tests', 'fuzz', 'Cargo.toml')]);
   const biome = await runOpen(...nodeTool('@biomejs/biome/bin/biome', 'check', '--write'));
   const ruff = await runOpen(...(await pythonLinter('ruff', 'format')));
   return rust.code || fuzz.code || biome.code || ruff.code;

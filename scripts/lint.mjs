@@ -51,7 +51,7 @@ const PACKAGE_CHECKS = {
   'lists of cold code': checkColdCodeLists,
   'licence notices': () => checkNotices(pkg),
   'types: the API as the SDK declares it': () => runOpen(process.execPath, [inRoot('scripts', 'api-types.mjs'), '--check']),
-  'types: tests': () => tsc('tsconfig.tests.json'),
+  'types: tests': () => tsc('tests', 'tsconfig.tests.json'),
   'types: console': () => tsc('www', 'tsconfig.json'),
   'types: site': () => ensureSite().then(() => tsc('site', 'tsconfig.json')),
   'types: reference generators': () => tsc('scripts', 'reference', 'tsconfig.json'),

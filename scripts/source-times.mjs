@@ -6,7 +6,7 @@ import { basename, join, relative } from 'node:path';
 import { cargoTargets, inRoot, root } from './lib/paths.mjs';
 import { filesUnder, fingerprint } from './lib/stamp.mjs';
 
-const SOURCES = ['Cargo.toml', 'Cargo.lock', 'README.md', 'clippy.toml', 'allocator', 'benches', 'fuzz', 'src', 'tests'];
+const SOURCES = ['Cargo.toml', 'Cargo.lock', 'README.md', 'clippy.toml', 'bench/rust', 'src', 'tests'];
 const output = cargoTargets.native;
 const record = join(output, 'source-times.json');
 const modifiedMs = (path) => statSync(path).mtimeMs;

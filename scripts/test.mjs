@@ -36,6 +36,7 @@ const SLOWEST_SHOWN = 20;
 const OFFLINE = { NODE_EXTRA_CA_CERTS: undefined };
 /** In seconds. A busy machine can exceed the defaults of 5 and 20. */
 const WASM_TIMEOUTS = { WASM_BINDGEN_TEST_DRIVER_TIMEOUT: '120', WASM_BINDGEN_TEST_TIMEOUT: '300' };
+const WEBDRIVER = { WASM_BINDGEN_TEST_WEBDRIVER_JSON: inRoot('tests', 'browser', 'webdriver.json') };
 /** For the property tests among the unit tests, which run without optimisation. */
 const FEWER_CASES = { PROPTEST_CASES: process.env.PROPTEST_CASES ?? '64' };
 
@@ -78,7 +79,7 @@ const withoutChromium = (files) => ({ ...NONE, skipped: files, note: files ? `${
 async function browser(names) {
   const chromium = await availableBrowsers(['Chromium']);
   if (chromium.CHROMIUM === undefined) return withoutChromium(names.length);
-  const env = { ...(await ensureTestToolchain()), ...chromium, ...WASM_TIMEOUTS };
+  const env = { ...(await ensureTestToolchain()), ...chromium, ...WASM_TIMEOUTS, ...WEBDRIVER };
   const { code, output } = await inGroup('compile', () =>
     runOpen('cargo', ['test', '--no-fail-fast', ...browserTestFlags()], { env }),
   );

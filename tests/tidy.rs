@@ -372,8 +372,8 @@ fn root() -> std::path::PathBuf {
 fn the_source_is_tidy() {
     let (mut faults, mut files) = (Vec::new(), 0);
     visit(&root(), &root(), &mut |source| {
-        // The crate's root only declares modules.
-        if source.path != "lib.rs" {
+        // The crate's root only declares modules, and the allocator is a crate of its own.
+        if source.path != "lib.rs" && source.module() != "allocator" {
             faults.extend(RULES.iter().flat_map(|rule| rule(source)));
         }
         files += 1;
@@ -423,10 +423,8 @@ fn every_exception_is_still_needed() {
 /// Folders that a path of the repository begins with.
 const FOLDERS: &[&str] = &[
     "bench/",
-    "benches/",
     "docs/",
     "examples/",
-    "fuzz/",
     "pkg-config/",
     "scripts/",
     "src/",

@@ -44,7 +44,7 @@ jobs:
         uses: actions/upload-artifact@v7
         with:
           name: failing-inputs
-          path: fuzz/artifacts
+          path: tests/fuzz/artifacts
 
   advisories:
     name: Security advisories

@@ -1,4 +1,4 @@
-// The fuzz suite: builds the targets in fuzz/fuzz_targets with libFuzzer on stable Rust, and runs each one. By default this is a smoke
+// The fuzz suite: builds the targets in tests/fuzz with libFuzzer on stable Rust, and runs each one. By default this is a smoke
 // test: an unoptimised build, a fixed seed and a few seconds for each target. FUZZ_SECONDS=N fuzzes each target for N seconds, with an
 // optimised build and a random seed.
 
@@ -10,7 +10,7 @@ import { NONE } from './tally.mjs';
 import { StepFailed, say } from './terminal.mjs';
 
 /** The fuzz targets are a cargo workspace of their own. */
-export const fuzzManifest = ['--manifest-path', inRoot('fuzz', 'Cargo.toml')];
+export const fuzzManifest = ['--manifest-path', inRoot('tests', 'fuzz', 'Cargo.toml')];
 
 /** The instrumentation that `cargo fuzz` uses, without the sanitizers, which need nightly Rust. */
 const RUSTFLAGS = [
@@ -44,14 +44,14 @@ async function buildTargets(optLevel) {
 /** Counts one test for each target. */
 export async function fuzz() {
   const { optLevel, flags } = settings();
-  const files = readdirSync(inRoot('fuzz', 'fuzz_targets')).filter((file) => file.endsWith('.rs'));
+  const files = readdirSync(inRoot('tests', 'fuzz', 'fuzz_targets')).filter((file) => file.endsWith('.rs'));
   if (ask(process.env.CXX ?? 'c++', ['--version']) === undefined) {
     return { ...NONE, skipped: files.length, note: 'libFuzzer needs a C++ compiler' };
   }
   const executables = await buildTargets(optLevel);
   const failures = [];
   for (const name of files.map((file) => basename(file, '.rs'))) {
-    const artifacts = inRoot('fuzz', 'artifacts', name);
+    const artifacts = inRoot('tests', 'fuzz', 'artifacts', name);
     mkdirSync(artifacts, { recursive: true });
     const executable = join(executables, name);
     try {

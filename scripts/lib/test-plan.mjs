@@ -102,7 +102,7 @@ const SUITES = {
   rust: { list: nativeTargets, isQuick: (target) => QUICK_NATIVE.includes(target) },
   browser: { list: () => ['browser'] },
   // It needs a build of its own. The native tests run the same targets on seeded inputs.
-  fuzz: { list: () => pathsUnder('fuzz/fuzz_targets'), isOptional: true },
+  fuzz: { list: () => pathsUnder('tests/fuzz/fuzz_targets'), isOptional: true },
   js: { list: nodeFiles, isQuick: isQuickFile },
   python: { list: nodeFiles },
   libraries: { list: nodeFiles },

@@ -71,7 +71,7 @@ const INPUTS = [
   ...filesUnder('src')
     .map((file) => relative(root, file))
     .filter((path) => !/^src.sim\b|(\b|_)tests\.rs$/.test(path)),
-  ...['Cargo.toml', 'Cargo.lock', '.cargo', 'allocator'],
+  ...['Cargo.toml', 'Cargo.lock', '.cargo'],
   ...['rust-build.mjs', 'cold-code.mjs', 'symbol-paths.mjs', 'glue'].map((name) => `scripts/setup/${name}`),
   ...['binary', 'calls', 'frame-pointer', 'instructions', 'prune', 'reorder'].map((name) => `scripts/wasm/${name}.mjs`),
 ];

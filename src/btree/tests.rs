@@ -2,6 +2,7 @@
 
 use super::{Row, RowDifference, Tree};
 use proptest::prelude::*;
+use proptest::test_runner::FileFailurePersistence;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -203,7 +204,11 @@ fn expected_changes<'m>(before: &'m Model, after: &'m Model) -> Vec<RowDifferenc
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 256, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig {
+        cases: 256,
+        failure_persistence: Some(Box::new(FileFailurePersistence::Direct("tests/proptest-regressions/btree.txt"))),
+        ..ProptestConfig::default()
+    })]
 
     #[test]
     fn does_what_a_btreemap_does_and_snapshots_stay(operations in prop::collection::vec(operation(), 1..60)) {

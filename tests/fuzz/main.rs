@@ -34,7 +34,7 @@ use define_target as fuzz_target;
 /// Each target, with its number of inputs and the valid samples that they derive from.
 macro_rules! targets {
     ($($name:ident: $count:expr, $samples:expr;)*) => {
-        #[path = "../../fuzz/fuzz_targets"]
+        #[path = "fuzz_targets"]
         mod targets {
             $(pub mod $name;)*
         }
@@ -75,7 +75,7 @@ fn check(target: fn(&[u8]), count: u64, samples: &[Vec<u8>]) {
 
 #[test]
 fn every_target_is_listed() {
-    let files = std::fs::read_dir("fuzz/fuzz_targets").unwrap();
+    let files = std::fs::read_dir("tests/fuzz/fuzz_targets").unwrap();
     for path in files.map(|file| file.unwrap().path()) {
         let name = path.file_stem().unwrap().to_str().unwrap();
         assert!(NAMES.contains(&name), "add {name} to `targets!`");

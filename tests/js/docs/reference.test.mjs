@@ -69,7 +69,7 @@ async function exists(url, anchor) {
 test('links lead to a file and a heading', async () => {
   const examples = (await readdir(new URL('examples', root))).map((name) => `examples/${name}/README.md`);
   const pages = [
-    ...['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'SECURITY.md'],
+    ...['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', '.github/SECURITY.md'],
     ...examples.filter((file) => existsSync(new URL(file, root))),
     ...(await filesIn('docs', /\.md$/)),
   ];

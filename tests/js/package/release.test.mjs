@@ -39,7 +39,7 @@ test('the manifests, lock files, changelog and guides have one version', async (
   const places = {
     'package-lock.json': /"version": "(.+)"/,
     'Cargo.lock': /name = "snowglobe"\s+version = "(.+)"/,
-    'fuzz/Cargo.lock': /name = "snowglobe"\s+version = "(.+)"/,
+    'tests/fuzz/Cargo.lock': /name = "snowglobe"\s+version = "(.+)"/,
     'CHANGELOG.md': /^## (\d\S+)/m,
     'docs/guide/deployments.md': /snowglobe-([\d.]+)\.tgz/,
   };
