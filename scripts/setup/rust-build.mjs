@@ -48,16 +48,13 @@ const FEATURES = [
 const LINKER = [`--features=${FEATURES.join(',')}`, '--no-check-features'].flatMap((flag) => ['-C', `link-arg=${flag}`]);
 
 /**
- * Two functions of the glue that it keeps to itself, for a module of two parts, which is instantiated by pkg-config/src/database/engine/wasm.ts.
- * TypeScript and the bundler fail if a version of wasm-bindgen lacks one.
+ * Two private functions of the glue, with which pkg-config/src/database/engine/wasm.ts instantiates the module. The bundler fails if a
+ * version of wasm-bindgen lacks one.
  */
-const INNER_EXPORTS = {
-  'snowglobe_wasm.js': 'export { __wbg_finalize_init, __wbg_get_imports };\n',
-  'snowglobe_wasm.d.ts': `
-export function __wbg_get_imports(): WebAssembly.Imports;
-export function __wbg_finalize_init(instance: WebAssembly.Instance, module: WebAssembly.Module): InitOutput;
-`,
-};
+const INNER_EXPORTS = 'export { __wbg_finalize_init, __wbg_get_imports };\n';
+const INNER_DECLARATIONS = `export function __wbg_get_imports(): Record<string, Record<string, Function>>;
+export function __wbg_finalize_init(instance: { readonly exports: object }, module: object): unknown;
+`;
 
 /** For each kind of build: cargo's profile, and the folder that it builds into. */
 const PROFILES = { release: ['module', 'module'], quick: ['quick', 'quick'], dev: ['dev', 'debug'] };
@@ -211,7 +208,11 @@ async function writeGlue({ name, folder }, profile, glueWriter, compiled) {
   });
   // It describes the module's raw exports; for a .wasm import TypeScript would take it for the module.
   rmSync(join(folder, 'snowglobe_wasm_bg.wasm.d.ts'), { force: true });
-  for (const [file, text] of Object.entries(INNER_EXPORTS)) appendFileSync(join(folder, file), text);
+  appendFileSync(join(folder, basename(glueFile)), INNER_EXPORTS);
+  // Users compile these declarations. Those of wasm-bindgen's own loader, at the end, name types that not every host has.
+  const declarations = join(folder, 'snowglobe_wasm.d.ts');
+  const [exported] = readFileSync(declarations, 'utf8').split('export type InitInput');
+  writeFileSync(declarations, exported + INNER_DECLARATIONS);
 }
 
 /** These passes shorten a module, but lengthen its compressed download. In the full module, the last two cost less than 0.3 %. */

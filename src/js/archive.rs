@@ -1,4 +1,4 @@
-//! Reads archives for the package. `pkg-config/src/database/engine/archive-format.ts` documents the interface.
+//! Reads archives for the package. Invalid bytes cause a `SnapshotError`.
 
 #![allow(clippy::missing_errors_doc, reason = "every error is damage, or full memory")]
 
@@ -46,7 +46,7 @@ pub fn describe_root(root: &[u8], generation: f64) -> Result<String, JsValue> {
     }
 }
 
-/// See [`archive::describe_base`].
+/// [`archive::describe_base`] as JSON: `{ change, segments, heads }`, with the length and the checksum of each head.
 #[wasm_bindgen(js_name = describeBase)]
 pub fn describe_base(root: &[u8], generation: f64, catalog: &[u8]) -> Result<String, JsValue> {
     let (change, segments) = archive::describe_base(&decode_root(root, generation)?, catalog).map_err(corrupt)?;
@@ -65,6 +65,7 @@ pub struct ShardReader {
 
 #[wasm_bindgen]
 impl ShardReader {
+    /// `options` are those of an engine, for its memory limit.
     #[wasm_bindgen(constructor)]
     pub fn new(
         root: &[u8],
@@ -90,11 +91,13 @@ impl ShardReader {
         })
     }
 
+    /// All control logs precede the other calls.
     #[wasm_bindgen(js_name = loadControl)]
     pub fn load_control(&mut self, log: &[u8]) -> Result<(), JsValue> {
         self.reader.load_control(log).map_err(corrupt)
     }
 
+    /// JSON with all tables or `only` one, the schema version, the right neighbour, and the lead of each unfinished transaction.
     pub fn describe(&self, only: Option<u32>) -> Result<String, JsValue> {
         let tables = self.reader.tables().list(only.map(TableId)).map(|(table, is_backup)| {
             json!({"id": table.id.0, "name": table.name.as_str(), "uuid": table.uuid.to_string(), "isBackup": is_backup})
@@ -126,6 +129,7 @@ impl ShardReader {
         Ok(self.reader.base_bytes(layer, decode_key(last)?.as_deref()) as f64)
     }
 
+    /// The position is an empty string at the start and at the end of a layer. Returns `undefined` after a miss.
     #[wasm_bindgen(js_name = readLayer)]
     pub fn read_layer(&mut self, layer: usize, last: &str) -> Result<Option<String>, JsValue> {
         check_room(&self.memory, self.piece_bytes)?;
@@ -151,6 +155,7 @@ impl ShardReader {
         self.reader.read_log(offset).map_err(corrupt)
     }
 
+    /// `lead` must be another reader.
     #[wasm_bindgen(js_name = readTransaction)]
     pub fn read_transaction(
         &mut self,

@@ -69,19 +69,19 @@ impl Engine {
 #[wasm_bindgen]
 impl Engine {
     /// The next job, or `undefined`. From the first call on, backup requests wait for the host.
-    #[wasm_bindgen(js_name = takeBackupJob)]
+    #[wasm_bindgen(js_name = takeBackupJob, unchecked_return_type = "host.BackupJob | undefined")]
     pub fn take_backup_job(&mut self) -> JsValue {
         to_js(&self.with_requests(next_job))
     }
 
     /// See [`BackupRequests::plan`].
-    #[wasm_bindgen(js_name = planBackupRequest)]
+    #[wasm_bindgen(js_name = planBackupRequest, unchecked_return_type = "host.BackupStep | undefined")]
     pub fn plan_backup_request(&mut self, ticket: u32, records: &[u8]) -> JsValue {
         to_js(&self.with_requests(|requests, region| requests.plan(region, Ticket(ticket), records)))
     }
 
     /// See [`BackupRequests::create`].
-    #[wasm_bindgen(js_name = createBackup)]
+    #[wasm_bindgen(js_name = createBackup, unchecked_return_type = "host.BackupValue | undefined")]
     pub fn create_backup(&mut self, ticket: u32, mark: u32, items: f64, bytes: f64) -> JsValue {
         let (items, bytes) = (items as u64, bytes as u64);
         let counts = Counts { items, bytes };

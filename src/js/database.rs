@@ -86,6 +86,7 @@ pub enum ResponseKind {
 #[wasm_bindgen]
 extern "C" {
     /// See [`StorageOptions`].
+    #[wasm_bindgen(typescript_type = "host.StorageOptions")]
     pub type Attachment;
 
     #[wasm_bindgen(method, getter)]
@@ -122,6 +123,7 @@ extern "C" {
     fn journal_divisor(this: &Attachment) -> Option<f64>;
 
     /// Builds the objects of [`JobStatus`](crate::job::JobStatus).
+    #[wasm_bindgen(typescript_type = "host.JobList")]
     pub type JobList;
 
     #[wasm_bindgen(method)]
@@ -246,6 +248,7 @@ impl Engine {
         Ok(self.database.begin(may_checkpoint)?)
     }
 
+    #[wasm_bindgen(unchecked_return_type = "[number, host.Action] | host.DatabaseEvent | undefined")]
     pub fn poll(&mut self, decoder: &OutputDecoder) -> Result<JsValue, JsValue> {
         self.memory.keep_room(0);
         let next = self.database.poll()?;

@@ -51,6 +51,7 @@ impl Engine {
     /// The diagnosis of the rejected request in the first `length` bytes of the request area, or `undefined`. It executes nothing, and leaves
     /// the registers as they are.
     #[cold]
+    #[wasm_bindgen(unchecked_return_type = "host.Diagnosis | undefined")]
     pub fn diagnose(&mut self, operation: usize, length: usize) -> JsValue {
         let mut diagnose = || {
             let tree = self.request.get(..length).filter(|_| self.can_copy(length))?;

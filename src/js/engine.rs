@@ -86,7 +86,7 @@ pub fn is_read(operation: usize) -> bool {
 }
 
 /// The module's memory, for those who write requests and read responses. (`memory` itself is the name of wasm's own export.)
-#[wasm_bindgen(js_name = linearMemory)]
+#[wasm_bindgen(js_name = linearMemory, unchecked_return_type = "{ readonly buffer: ArrayBuffer }")]
 pub fn linear_memory() -> JsValue {
     wasm_bindgen::memory()
 }
@@ -447,6 +447,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
+    #[wasm_bindgen(unchecked_return_type = "unknown")]
     pub fn feeds(&mut self, table: Option<String>) -> Result<JsValue, JsValue> {
         // Without a readable state, subscribers get the error when they read a shard.
         let feeds = self

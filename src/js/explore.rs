@@ -63,6 +63,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
+    #[wasm_bindgen(unchecked_return_type = "unknown")]
     pub fn asked(&self) -> Result<JsValue, JsValue> {
         let asked = self
             .database

@@ -10,6 +10,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
+    #[wasm_bindgen(unchecked_return_type = "unknown")]
     pub fn describe(&self) -> Result<JsValue, JsValue> {
         to_js(&self.database.region.describe())
     }
@@ -28,6 +29,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
+    #[wasm_bindgen(unchecked_return_type = "unknown")]
     pub fn view(&mut self, whole: bool) -> Result<JsValue, JsValue> {
         let view = self.database.region.cluster_mut().watch_update(whole);
         to_js(&view)
@@ -37,6 +39,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
+    #[wasm_bindgen(unchecked_return_type = "unknown")]
     pub fn trace(&self, after: f64) -> Result<JsValue, JsValue> {
         to_js(&self.database.region.event_log(after as u64))
     }
@@ -45,6 +48,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
+    #[wasm_bindgen(unchecked_return_type = "unknown")]
     pub fn contributors(&self, table: &str, index: Option<String>) -> Result<JsValue, JsValue> {
         let serializer = serde_wasm_bindgen::Serializer::json_compatible().serialize_bytes_as_arrays(false);
         match self.database.region.contributors(table, index.as_deref()) {

@@ -107,7 +107,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
-    #[wasm_bindgen(js_name = metricKinds)]
+    #[wasm_bindgen(js_name = metricKinds, unchecked_return_type = "unknown")]
     pub fn metric_kinds(&self) -> Result<JsValue, JsValue> {
         let describe = |metric: &Metric| Kind {
             metric: metric.name(),
@@ -225,7 +225,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
-    #[wasm_bindgen(js_name = allMeasured)]
+    #[wasm_bindgen(js_name = allMeasured, unchecked_return_type = "unknown")]
     pub fn all_measured(&self, from: f64, to: f64) -> Result<JsValue, JsValue> {
         let span = (Time::from_ms(from), Time::from_ms(to));
         let all = self
@@ -246,7 +246,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
-    #[wasm_bindgen(js_name = totalMeasured)]
+    #[wasm_bindgen(js_name = totalMeasured, unchecked_return_type = "unknown")]
     pub fn total_measured(&self) -> Result<JsValue, JsValue> {
         let totals = self.database.region.cluster().metrics().totals();
         let described = totals.iter().map(|(series, stat)| {

@@ -51,7 +51,11 @@ mod sync;
 pub mod transfers;
 mod upgrades;
 
-use wasm_bindgen::JsValue;
+use wasm_bindgen::prelude::*;
+
+// The package declares the plain objects that cross the boundary. Signatures name them as `host.Name`.
+#[wasm_bindgen(typescript_custom_section)]
+const HOST_TYPES: &str = "import type * as host from './database/engine/host-types.js';";
 
 /// Converts a value to plain JS objects and arrays. No data can make it fail.
 fn to_js(value: &(impl serde::Serialize + ?Sized)) -> Result<JsValue, JsValue> {

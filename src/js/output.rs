@@ -34,6 +34,7 @@ pub enum OutputKind {
 #[wasm_bindgen]
 extern "C" {
     /// It copies what it keeps, and never calls the module.
+    #[wasm_bindgen(typescript_type = "host.OutputDecoder")]
     pub type OutputDecoder;
 
     #[wasm_bindgen(method)]

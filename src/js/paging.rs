@@ -43,6 +43,7 @@ pub(super) fn is_done(read: Result<(), Unread>) -> Result<bool, JsValue> {
 #[wasm_bindgen]
 extern "C" {
     /// The segments of a storage that reads synchronously.
+    #[wasm_bindgen(typescript_type = "host.DirectSource")]
     pub type DirectSource;
 
     /// See [`Pager::is_local`].
@@ -170,7 +171,7 @@ impl Engine {
         paging::pause_backfills(self.database.region.cluster_mut(), is_paused);
     }
 
-    /// Continues the work that has waited for a round of [`Engine::next_round`].
+    /// Continues the work that has waited for a round of [`Engine::next_round`]. Call [`Engine::run_queued`] next.
     #[wasm_bindgen(js_name = resumeReads)]
     pub fn resume_reads(&mut self, round: &ReadRound) {
         self.database.resume(&round.round);
@@ -258,7 +259,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
-    #[wasm_bindgen(js_name = storageStats)]
+    #[wasm_bindgen(js_name = storageStats, unchecked_return_type = "unknown")]
     pub fn storage_stats(&self) -> Result<JsValue, JsValue> {
         let (pager, parts) = (
             paging::pager(self.database.region.cluster()),
@@ -287,6 +288,7 @@ impl VerificationJob {
     ///
     /// # Errors
     /// None that data can cause.
+    #[wasm_bindgen(unchecked_return_type = "unknown")]
     pub fn run(&mut self) -> Result<JsValue, JsValue> {
         if self.0.run() {
             to_js(&self.0.problems)

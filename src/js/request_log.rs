@@ -11,7 +11,7 @@ use wasm_bindgen::prelude::*;
 ///
 /// # Errors
 /// None that data can cause.
-#[wasm_bindgen(js_name = readRequestLog)]
+#[wasm_bindgen(js_name = readRequestLog, unchecked_return_type = "unknown")]
 pub fn read_request_log(engine: &mut Engine, after: f64) -> Result<JsValue, JsValue> {
     let log = engine.request_log.get_or_insert_default();
     engine.database.region.executor.observer = Some(Rc::<RefCell<RequestLog>>::clone(log));

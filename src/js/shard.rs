@@ -37,7 +37,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
-    #[wasm_bindgen(js_name = takeMessage)]
+    #[wasm_bindgen(js_name = takeMessage, unchecked_return_type = "host.ShardMessage | undefined")]
     pub fn take_message(&self) -> Result<JsValue, JsValue> {
         let Some(message) = self.database.region.shard.get().and_then(|shard| shard.take_message()) else {
             return Ok(JsValue::UNDEFINED);
@@ -68,7 +68,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
-    #[wasm_bindgen(js_name = shardStatus)]
+    #[wasm_bindgen(js_name = shardStatus, unchecked_return_type = "host.ShardStatus")]
     pub fn shard_status(&self) -> Result<JsValue, JsValue> {
         optional(self.database.region.shard.get().map(|shard| Status {
             has_completions: !self.database.region.executor.pending.completed.is_empty(),
@@ -82,7 +82,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
-    #[wasm_bindgen(js_name = shardHealth)]
+    #[wasm_bindgen(js_name = shardHealth, unchecked_return_type = "host.ShardHealth | undefined")]
     pub fn shard_health(&self) -> Result<JsValue, JsValue> {
         optional(self.database.region.shard.get().map(|shard| shard.health()))
     }
@@ -91,7 +91,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
-    #[wasm_bindgen(js_name = shardIdentity)]
+    #[wasm_bindgen(js_name = shardIdentity, unchecked_return_type = "host.ShardIdentity | undefined")]
     pub fn shard_identity(&self) -> Result<JsValue, JsValue> {
         optional(self.database.region.shard.get().and_then(|shard| shard.identity()))
     }
@@ -110,7 +110,7 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
-    #[wasm_bindgen(js_name = shardRouting)]
+    #[wasm_bindgen(js_name = shardRouting, unchecked_return_type = "host.Routing")]
     pub fn shard_routing(&self) -> Result<JsValue, JsValue> {
         optional(self.database.region.shard.get().and_then(|shard| shard.routing()))
     }

@@ -98,7 +98,7 @@ impl RestoreJob {
 
     /// The location and the bytes of a segment, which the host must store before it calls [`RestoreJob::finish`]. It is named like a
     /// segment of the first checkpoint, so that the next owner deletes it after a crash. No owner has its writer epoch, 0.
-    #[wasm_bindgen(js_name = takeSegment)]
+    #[wasm_bindgen(js_name = takeSegment, unchecked_return_type = "unknown[] | undefined")]
     pub fn take_segment(&mut self, number: f64, part_bytes: u32, is_encrypted: bool) -> Option<js_sys::Array> {
         let spill = self.restoring.region.spill.as_mut()?;
         let segment = spill.segments.pop_front()?;

@@ -15,6 +15,7 @@ use wasm_bindgen::prelude::*;
 extern "C" {
     /// See [`SyncHost`].
     #[derive(Debug)]
+    #[wasm_bindgen(typescript_type = "host.OutboxHooks")]
     pub type Outbox;
 
     /// Empty, or the initial of an exception's name followed by its message.

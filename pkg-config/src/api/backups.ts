@@ -4,7 +4,7 @@ import type { TableDescription } from '../base/types/api.js';
 import type { ArchivedDatabase, OperationHost } from '../database/archive/operations.js';
 import type { TableRequest } from '../database/archive/restores.js';
 import { jsonCaller } from '../database/client/caller.js';
-import type { BackupEngine, BackupJob } from '../database/engine/backup-jobs.js';
+import type { BackupJob } from '../database/engine/backup-jobs.js';
 import type { Session } from '../database/engine/session.js';
 import type { Settings } from '../database/options/options.js';
 import { loadFeature } from '../deployments/platform.js';
@@ -44,7 +44,7 @@ export function runBackups(session: Session, settings: Settings, database: Archi
       ),
   };
   const run = async (job: BackupJob) => new (await loadFeature('archive')).ArchiveOperation(session, host).run(job);
-  const take = () => (session.isOpen ? session.use((engine) => (engine as BackupEngine).takeBackupJob()) : undefined);
+  const take = () => (session.isOpen ? session.use((engine) => engine.takeBackupJob()) : undefined);
   session.onBackupJob = () => {
     for (let job = take(); job !== undefined; job = take()) void session.track(run(job));
   };

@@ -31,7 +31,7 @@ import { withStatusRoute } from '../database/client/status-route.js';
 import type { TableTypes, TypedDocumentClient } from '../database/client/typed-client.js';
 import type { Backend } from '../database/engine/backend.js';
 import type { Controls } from '../database/engine/control.js';
-import { type Engine, engineModule } from '../database/engine/engine.js';
+import { engineModule } from '../database/engine/engine.js';
 import {
   compact,
   dropClosedStreams,
@@ -43,7 +43,6 @@ import {
 } from '../database/engine/maintenance.js';
 import { schemaVersion } from '../database/engine/schema-version.js';
 import type { Session } from '../database/engine/session.js';
-import type { StoredEngine } from '../database/engine/stored-format.js';
 import { type Around, worldOf } from '../database/engine/test-hook.js';
 import { inUpgradeError } from '../database/engine/upgrade-errors.js';
 import { checkedKey, type DatabaseOptions, hasSchema, type SchemaOptions, type Settings } from '../database/options/options.js';
@@ -579,8 +578,7 @@ export class Snowglobe {
     );
     const past = await this.openCopy(copy, true);
     // A snapshot does not record that it is read-only.
-    if (!('local' in copy))
-      past.session.use((engine) => (engine as Engine & StoredEngine).refuseWrites('this is a point-in-time view'));
+    if (!('local' in copy)) past.session.use((engine) => engine.refuseWrites('this is a point-in-time view'));
     return past;
   }
 

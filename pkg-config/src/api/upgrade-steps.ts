@@ -6,7 +6,6 @@ import type { Engine } from '../database/engine/engine.js';
 import { isIncomplete, type SchemaState } from '../database/engine/schema-policy.js';
 import { newerVersionError, schemaState, setSchemaState } from '../database/engine/schema-version.js';
 import type { Session } from '../database/engine/session.js';
-import type { StoredEngine } from '../database/engine/stored-format.js';
 import { noRoomError } from '../database/engine/upgrade-errors.js';
 import type { Lease } from '../database/shared-log/lease.js';
 import { forgetReleasedTables } from './held-ttl.js';
@@ -108,7 +107,7 @@ async function storeVersion(backend: Backend, name: string, version: number, own
  * run synchronously after each engine call, and commit batches are taken later. Returns the function that stops it.
  */
 function markOnChange(backend: Backend, target: number, lease?: Lease): () => void {
-  const revisionOf = (engine: Engine): number => (engine as Engine & StoredEngine).revision();
+  const revisionOf = (engine: Engine): number => engine.revision();
   let first = backend.session?.engine;
   let revision = backend.session?.use(revisionOf);
   const mark = (): void => {

@@ -9,7 +9,7 @@ import { type Engine, type EngineModule, engineModule } from '../database/engine
 import { checkReplica } from '../database/engine/replica-hooks.js';
 import { isNewerThan, newerVersionError, schemaState } from '../database/engine/schema-version.js';
 import { backfillStall, storageJobs } from '../database/engine/storage-jobs.js';
-import type { StoredEngine, StoredFormat } from '../database/engine/stored-format.js';
+import type { StoredFormat } from '../database/engine/stored-format.js';
 import { masterKeys, type Settings, storedEngineOptions } from '../database/options/options.js';
 import { hasRivalClaim } from '../database/owner/claims.js';
 import { closeRecords, recoverClosed } from '../database/owner/closed-state.js';
@@ -55,7 +55,6 @@ export const owner: Deployment = {
   delete: deleteFromStorage,
 };
 
-export type Format = StoredFormat<Engine & StoredEngine>;
 type TimedStorage = StorageAdapter & { readonly writes: WriteDeadline };
 
 /** Releasing the result releases `storage`. A Durable Object's guard has its own deadline, which excludes its waits for memory. */
@@ -120,7 +119,7 @@ export async function withIndexes(opened: OpenDatabase, { clock }: Settings): Pr
   const isBackfilling = () =>
     session?.isOpen &&
     !session.isStorageFailing &&
-    session.inspect((engine) => (engine as Engine & StoredEngine).isBackfilling() && !backfillStall(storageJobs(engine)));
+    session.inspect((engine) => engine.isBackfilling() && !backfillStall(storageJobs(engine)));
   while (clock === 'real' && isBackfilling()) {
     session!.persistence?.claimForBackfill();
     await session!.nextTick();
@@ -152,10 +151,10 @@ export async function intoStorage(
   };
   let opening: ReturnType<typeof openEmpty> | undefined;
   const target = () => (opening ??= openEmpty());
-  let engine: (Engine & StoredEngine) | undefined;
+  let engine: Engine | undefined;
   let persistence: StoredDatabase['persistence'] | undefined;
   try {
-    engine = (await readSnapshot(module, settings, source, async () => (await target()).outer)) as Engine & StoredEngine;
+    engine = await readSnapshot(module, settings, source, async () => (await target()).outer);
     await backfilled(engine, settings.host.pauses);
     const { empty, encryption, outer } = await target();
     persistence = persist(
@@ -185,7 +184,7 @@ export async function intoStorage(
 }
 
 /** @throws Error if the storage has a database of that name */
-export async function surveyEmpty(format: Format, storage: StorageAdapter, name: string, action: 'restore' | 'salvage') {
+export async function surveyEmpty(format: StoredFormat, storage: StorageAdapter, name: string, action: 'restore' | 'salvage') {
   const { liveKeys, terms, ...surveyed } = await survey(format, storage, name);
   if (liveKeys.length === 0) return rejectLostRoot(storage, name, terms).then(() => surveyed);
   throw new Error(
@@ -193,7 +192,7 @@ export async function surveyEmpty(format: Format, storage: StorageAdapter, name:
   );
 }
 
-export function formatOf(module: EngineModule): Format {
+export function formatOf(module: EngineModule): StoredFormat {
   if (module.stored === undefined) throw new Error('This build of the engine does not support persistence');
   return module.stored;
 }
@@ -242,10 +241,7 @@ export async function fromStorage(
     if (admission && found.engine) isAdmitted = await admission.admitUnused(settings, given, found.engine);
     for (const reason of found.refused) warnOfFallback(settings.name, reason);
     if (found.tornTail !== undefined) warnOfTornTail(found.tornTail);
-    const engine = await backfilled(
-      found.engine ?? (new module.Engine(options()) as Engine & StoredEngine),
-      settings.host.pauses,
-    );
+    const engine = await backfilled(found.engine ?? new module.Engine(options()), settings.host.pauses);
     const reserve = new Reserve(storage, settings.name);
     if (found.engine !== undefined) await (encryption?.hasPlaintext ? reserve.resize(0) : reserve.read());
     persistence = persist(format, settings, adapter, given, storage, engine, found, notify, reserve.bytes);
@@ -276,7 +272,7 @@ export async function fromStorage(
 
 /** A first key is stored before the data is read. A database that rejects this opening must not get one. */
 async function checkBeforeEncrypting(
-  format: StoredFormat<Engine>,
+  format: StoredFormat,
   storage: StorageAdapter,
   { name, replica, version, host }: Settings,
   options: () => unknown,
@@ -307,13 +303,13 @@ export async function encrypted(
 
 /** `storage` is `adapter` with its deadline and encryption. */
 export function persist(
-  format: StoredFormat<unknown>,
+  format: StoredFormat,
   settings: Settings,
   adapter: StorageAdapter,
   { writes }: TimedStorage,
   storage: StorageAdapter,
-  engine: Engine & StoredEngine,
-  found: Omit<Found<unknown>, 'engine'>,
+  engine: Engine,
+  found: Omit<Found, 'engine'>,
   notify: (event: StorageEvent) => void,
   reservedBytes = 0,
 ): StoredDatabase['persistence'] {

@@ -5,7 +5,7 @@ import { binaryBytes } from '../base/codec/binary.js';
 import { SnapshotError } from '../base/errors.js';
 import { isTrap } from '../base/trap.js';
 import { jobBreather } from '../database/engine/breathers.js';
-import type { Engine, EngineModule, SnapshotReader } from '../database/engine/engine.js';
+import type { Engine, EngineModule, RestoreJob } from '../database/engine/engine.js';
 import type { SchemaState } from '../database/engine/schema-policy.js';
 import { newerVersionError, setSchemaState } from '../database/engine/schema-version.js';
 import { markTemplateTtl } from '../database/engine/template-ttl.js';
@@ -69,7 +69,7 @@ class SegmentWriter {
     private readonly open: () => Promise<StorageAdapter>,
   ) {}
 
-  async drain(job: SnapshotReader): Promise<void> {
+  async drain(job: RestoreJob): Promise<void> {
     while (job.hasSegment()) {
       const segments = new Segments(await this.open(), this.settings.name);
       const taken = job.takeSegment(this.#number++, segments.partBytes, this.settings.encryptionKey !== undefined);
@@ -96,7 +96,7 @@ export async function readSnapshot(
   openStorage?: () => Promise<StorageAdapter>,
 ): Promise<Engine> {
   const options = openStorage ? storedEngineOptions(settings) : restoredEngineOptions(settings);
-  let job: SnapshotReader | undefined = new module.RestoreJob(options);
+  let job: RestoreJob | undefined = new module.RestoreJob(options);
   const writer = openStorage && new SegmentWriter(settings, openStorage);
   const breathe = jobBreather(settings.host.pauses);
   try {

@@ -1,7 +1,7 @@
 // Recovers a stored database of any layout without a lock and without a write, for `readOnly` and for salvage.
 import { StorageError } from '../base/storage-error.js';
 import type { Engine } from '../database/engine/engine.js';
-import type { StoredEngine } from '../database/engine/stored-format.js';
+import type { StoredFormat } from '../database/engine/stored-format.js';
 import { instantiate } from '../database/engine/wasm.js';
 import { masterKeys, type Settings, storedEngineOptions } from '../database/options/options.js';
 import { type CloseRecord, closeRecords, recoverClosed } from '../database/owner/closed-state.js';
@@ -36,11 +36,10 @@ import { indexedDbReader } from '../hosts/browser/indexeddb-reader.js';
 import { OpfsStorage } from '../hosts/browser/opfs.js';
 import { FolderReader } from '../hosts/directory/folder-reader.js';
 import { wrongName } from '../hosts/directory/neighbours.js';
-import type { Format } from './owner.js';
 import { loadFeature } from './platform.js';
 import type { Corrections } from './salvage/corrections.js';
 
-export type Recovered = Found<unknown> & { readonly engine: Engine & StoredEngine };
+export type Recovered = Found & { readonly engine: Engine };
 
 async function readerOf({ storage, name }: Settings, corrections?: Corrections): Promise<StorageReader> {
   if (isStorageAdapter(storage)) return storage;
@@ -68,7 +67,7 @@ export class Source implements OpenedState {
   #deletedTerm = -1;
 
   private constructor(
-    readonly format: Format,
+    readonly format: StoredFormat,
     readonly settings: Settings,
     private readonly storage: StorageAdapter,
     private readonly corrections: Corrections | undefined,
@@ -79,7 +78,7 @@ export class Source implements OpenedState {
     this.segments = storage;
   }
 
-  static async open(format: Format, settings: Settings, corrections?: Corrections): Promise<Source> {
+  static async open(format: StoredFormat, settings: Settings, corrections?: Corrections): Promise<Source> {
     // All writes end in an overlay, so the missing methods are never called.
     const reader = share((await readerOf(settings, corrections)) as StorageAdapter);
     const deadline = new ReadDeadline(settings);

@@ -1,8 +1,7 @@
 // One shard at a cut: supplies the values of its history to the module's reader.
 
 import { StorageError } from '../../base/storage-error.js';
-import type { ShardReader } from '../engine/archive-format.js';
-import type { EngineModule } from '../engine/engine.js';
+import type { EngineModule, ShardReader } from '../engine/engine.js';
 import { Loader } from '../engine/loader.js';
 import { archiveDamage } from './errors.js';
 import type { ShardHistory } from './shard-history.js';

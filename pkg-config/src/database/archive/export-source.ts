@@ -1,5 +1,5 @@
 // The lines of a full export, read from the archive. src/transfer/archived_export.rs describes the passes.
-import type { BackupEngine, ExportSource } from '../engine/backup-jobs.js';
+import type { ExportSource } from '../engine/backup-jobs.js';
 import type { ExportLines } from '../engine/engine.js';
 import type { Session } from '../engine/session.js';
 import { type CutCursor, CutReader, type CutSelector } from './cut-reader.js';
@@ -56,12 +56,12 @@ export async function readExport<Result>(
     }
   }
 
-  const images = session.use((engine) => (engine as BackupEngine).imageSelector());
+  const images = session.use((engine) => engine.imageSelector());
   try {
     const table = (await select()).tables.find((own) => own.uuid === uuid && !own.isBackup)?.id;
     if (table === undefined) throw new Error('The archive does not have the table at the export time');
     const { definitions } = await select({ table, ...history });
-    const lines = session.use((engine) => (engine as BackupEngine).startArchivedExport(id, definitions)!);
+    const lines = session.use((engine) => engine.startArchivedExport(id, definitions)!);
     const content = chunks(lines);
     return await write({
       lines,

@@ -4,7 +4,6 @@ import { joined } from '../../base/bytes.js';
 import { clearHostTimeout, delay, hostTimeout } from '../../base/host-timers.js';
 import type { TableDescription } from '../../base/types/api.js';
 import type {
-  BackupEngine,
   BackupJob,
   BackupValue,
   ExportJob,
@@ -14,6 +13,7 @@ import type {
   RestoreStep,
   UploadJob,
 } from '../engine/backup-jobs.js';
+import type { Engine } from '../engine/engine.js';
 import type { Session } from '../engine/session.js';
 import { inUpgradeError } from '../engine/upgrade-errors.js';
 import { type Archive, LATEST, stepsSince } from './archive.js';
@@ -67,15 +67,15 @@ export class ArchiveOperation {
     return job.kind === 'request' ? this.#serve(job) : job.kind === 'upload' ? this.#upload(job) : this.#export(job);
   }
 
-  #change<Result>(change: (engine: BackupEngine) => Result): Result {
-    return this.#session.change((engine) => change(engine as BackupEngine));
+  #change<Result>(change: (engine: Engine) => Result): Result {
+    return this.#session.change(change);
   }
 
   async #serve(job: RequestJob): Promise<void> {
     const session = this.#session;
     const finish = (result: RequestResult): void => {
       if (this.#hasTimedOut) return;
-      session.completeWith((engine) => (engine as BackupEngine).finishBackupRequest(job.ticket, ...result));
+      session.completeWith((engine) => engine.finishBackupRequest(job.ticket, ...result));
     };
     const afterSecond = (call: () => void): (() => void) =>
       session.loader?.pauses?.timeout(call, 1000) ?? clearHostTimeout.bind(undefined, hostTimeout(call, 1000));
@@ -185,7 +185,7 @@ export class ArchiveOperation {
     if (!this.#session.isOpen) return;
     if (error !== undefined)
       console.warn('snowglobe: the first split waits until the backups and the PITR history are archived', error);
-    this.#session.completeWith((engine) => (engine as BackupEngine).endBackupUpload(error === undefined));
+    this.#session.completeWith((engine) => engine.endBackupUpload(error === undefined));
   }
 
   async #pinBase({ backups, historyDays }: UploadJob): Promise<undefined> {

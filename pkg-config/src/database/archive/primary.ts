@@ -7,10 +7,9 @@ import { type Deferred, deferred } from '../../base/deferred.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { deadlineTimer } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
-import type { ArchiveFormat } from '../engine/archive-format.js';
-import type { Engine } from '../engine/engine.js';
+import type { ArchiveFormat, Engine } from '../engine/engine.js';
 import { blockingJob } from '../engine/restore-state.js';
-import type { DatabaseEvent, Location, StoredEngine } from '../engine/stored-format.js';
+import type { DatabaseEvent, Location } from '../engine/stored-format.js';
 import type { Settings } from '../options/options.js';
 import type { StoredDatabase } from '../owner/local-database.js';
 import type { ObservedLog } from '../owner/observed-log.js';
@@ -26,23 +25,6 @@ import type { Change } from './types.js';
 export const LOG_BYTES = 4 * 2 ** 20;
 const COUNT_BYTES = 4;
 const CHECKPOINT_TIMEOUT_MS = 120_000;
-
-// src/js/shipping.rs describes these two.
-interface ShippingFormat extends ArchiveFormat {
-  resealGroups(term: number, first: number, stored: Uint8Array, from: number, to: number): Uint8Array;
-  emptyRoot(): Uint8Array;
-  emptyCatalog(): Uint8Array;
-  isSegmentIntact(segment: Uint8Array, headBytes: number, headChecksum: number): boolean;
-}
-
-interface ShippingEngine extends StoredEngine {
-  holdSegments(checkpoint: number): void;
-  collectGarbage(): void;
-  needsSpace(): boolean;
-  checkpointBytes(): number;
-}
-
-type ShippedEngine = Engine & ShippingEngine;
 
 export interface StoredBase extends NewBase {
   /** The length and the checksum of each segment's head. */
@@ -64,7 +46,7 @@ export class Primary {
   readonly #openedAt: number;
   readonly #hasRealClock: boolean;
   readonly #previousKeys: number;
-  readonly #format: ShippingFormat;
+  readonly #format: ArchiveFormat;
   /** It decrypts. */
   readonly #values: StorageAdapter;
   #checkpointed: Deferred | undefined;
@@ -85,14 +67,14 @@ export class Primary {
     this.#hasRealClock = clock === 'real';
     this.#previousKeys = previousKeys.length;
     this.#openedAt = clockStart(clock).startMs;
-    this.#format = database.module.archive as ShippingFormat;
+    this.#format = database.module.archive!;
     this.#values = database.encryption ?? storage;
     this.headerBytes = database.module.stored!.valueHeaderBytes();
   }
 
   /** Returns undefined once the engine is gone. */
-  use<Result>(call: (engine: ShippedEngine) => Result): Result | undefined {
-    return this.log.use((engine) => call(engine as ShippedEngine));
+  use<Result>(call: (engine: Engine) => Result): Result | undefined {
+    return this.log.use(call);
   }
 
   /** On the database's clock, which the engine learns only with its first call. */

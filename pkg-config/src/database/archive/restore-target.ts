@@ -2,7 +2,6 @@
 import { joined } from '../../base/bytes.js';
 import { StorageError } from '../../base/storage-error.js';
 import { Pending } from '../engine/pending.js';
-import type { RestoreEngine } from '../engine/restore-state.js';
 import type { Session } from '../engine/session.js';
 
 const ROWS = 1100;
@@ -24,7 +23,7 @@ export const command = (
 
 /** No request is in flight when it settles, so none can follow those of the next piece. */
 export async function writePiece(session: Session, job: number, piece: Uint8Array): Promise<void> {
-  const bounds = session.use((engine) => (engine as RestoreEngine).restoreBounds(piece));
+  const bounds = session.use((engine) => engine.restoreBounds(piece));
   if (bounds === undefined) throw new StorageError('damaged', 'the archive has rows that cannot be decoded');
   const writes = [...bounds.subarray(1)].map((end, at) => execute(session, ROWS, job, piece.subarray(bounds[at], end)));
   await Promise.allSettled(writes);

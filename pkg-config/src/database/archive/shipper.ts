@@ -109,7 +109,7 @@ export class Shipper implements LogObserver {
     settings: Settings,
     database: StoredDatabase,
     storage: StorageAdapter,
-    found: Omit<Found<unknown>, 'refused'>,
+    found: Omit<Found, 'refused'>,
     { openBucket, hasCostlyListing }: { readonly openBucket: BucketOpener; readonly hasCostlyListing: boolean },
   ) {
     let state = await readState(storage, settings.name);

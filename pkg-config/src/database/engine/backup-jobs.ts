@@ -1,5 +1,5 @@
-// The engine's interface for backups on the archive: see src/js/backups.rs.
-import type { Engine, ExportLines } from './engine.js';
+// The values that the engine exchanges for backups on the archive: see src/js/backups.rs.
+import type { ExportLines } from './engine.js';
 
 export interface BackupValue {
   readonly key: string;
@@ -41,33 +41,11 @@ export interface RestoreStep {
   readonly definition: Uint8Array;
 }
 
-type Step =
+export type BackupStep =
   { readonly kind: 'create'; readonly table: string } | { readonly kind: 'delete'; readonly key: string } | RestoreStep;
 
 /** The message of `exists` is the name of the table. */
 export type RequestResult = readonly [failure: '' | 'gap' | 'exists' | 'unavailable', message: string];
-
-export interface BackupEngine extends Engine {
-  /** From the first call on, backup requests wait for the host. */
-  takeBackupJob(): BackupJob | undefined;
-  /** Undefined if the request is complete. */
-  planBackupRequest(ticket: number, records: Uint8Array): Step | undefined;
-  /** Undefined if the request is complete. */
-  createBackup(ticket: number, mark: number, items: number, bytes: number): BackupValue | undefined;
-  finishBackupRequest(ticket: number, ...result: RequestResult): void;
-  endBackupUpload(hasSucceeded: boolean): void;
-  recoverySince(table: number): number | undefined;
-  imageSelector(): ImageSelector;
-  startArchivedExport(id: string, definitions: Uint8Array): ExportLines | undefined;
-}
-
-export interface ImageSelector {
-  note(piece: Uint8Array, number: number): void;
-  write(lines: ExportLines, piece: Uint8Array, number: number): Uint8Array;
-  /** Whether the shard has to be read again, for keys that have not fitted. */
-  advance(): boolean;
-  free(): void;
-}
 
 /** The content of an export. Its consumer frees `lines`. */
 export interface ExportSource {

@@ -6,20 +6,7 @@ import { hasSlices, nextSlice } from '../../base/time-slice.js';
 import type { Pauses } from '../options/host.js';
 import { memoryPause } from '../options/memory-budget.js';
 import { requestBreather } from './breathers.js';
-
-/** The reads of one round. Freeing it ends the round. */
-export interface ReadRound {
-  /** The location of a segment, an offset and a length for each read, one after another. */
-  reads(): Float64Array;
-  /** Returns false if the bytes are missing or damaged. If the read `isShared`, another round has made the storage call. */
-  supply(index: number, bytes: Uint8Array, isShared: boolean): boolean;
-  /** For a round without reads: whether its reader waits for memory. */
-  awaitsMemory(): boolean;
-  isMerge(): boolean;
-  /** Begins the next attempt of a job, which lasts until the round is freed. */
-  enter(): void;
-  free(): void;
-}
+import type { Engine, ReadRound } from './engine.js';
 
 /** Reads from the segments of a database. */
 export interface SegmentSource {
@@ -69,7 +56,7 @@ export class Loader {
   onDamage: ((error: Error) => void) | undefined;
 
   constructor(
-    private readonly engine: { beginRound(): ReadRound | undefined },
+    private readonly engine: Pick<Engine, 'beginRound'>,
     readonly source: SegmentSource,
     readonly pauses?: Pauses,
   ) {}

@@ -1,5 +1,6 @@
 // The interface between a database and `snowglobe/sync`, which is a bundle of its own. See docs/internals/sync.md.
 import type { Subscriber } from './backend.js';
+import type { Engine } from './engine.js';
 
 /** The engine calls these within a request, so they must not call it. See src/sync/mod.rs. */
 export interface OutboxHooks {
@@ -7,13 +8,6 @@ export interface OutboxHooks {
   admit(request: Uint8Array): string;
   /** Returns the changes of the stored state. */
   confirm(isCommit: boolean): string;
-}
-
-export interface ReplicaEngine {
-  /** Empty for a new database; undefined for one that has tables and is no replica. */
-  replicaState(): Uint8Array | undefined;
-  attachOutbox(outbox: OutboxHooks, changes: string): void;
-  evaluate(transaction: string, image: string): Uint8Array | undefined;
 }
 
 /** The part of a replica that runs where its engine is. */
@@ -56,8 +50,7 @@ export function replicaMismatch(stored: unknown, requested: unknown): Error | un
 }
 
 /** Checks a recovered engine, and frees one that it rejects. Without its outbox, the writes to a replica would never reach the server. */
-export function checkReplica(recovered: unknown, user?: string): void {
-  const engine = recovered as (ReplicaEngine & { free(): void }) | undefined;
+export function checkReplica(engine: Engine | undefined, user?: string): void {
   const state = engine?.replicaState();
   if (engine === undefined || state?.length === 0) return;
   const header = state && JSON.parse(new TextDecoder().decode(state.subarray(0, state.indexOf(10))))[2];

@@ -1,5 +1,7 @@
 // Names the values of `Engine::resources()` (src/js/health.rs).
 
+import type { Engine } from './engine.js';
+
 export interface Resources {
   /** The size of the segments and the journal. */
   readonly storedBytes: number;
@@ -17,7 +19,7 @@ export interface Resources {
   readonly needsFlush: boolean;
 }
 
-export function resourcesOf(engine: { resources(): Float64Array }): Resources {
+export function resourcesOf(engine: Pick<Engine, 'resources'>): Resources {
   const values = engine.resources();
   return {
     storedBytes: values[0]!,

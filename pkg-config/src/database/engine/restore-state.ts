@@ -7,13 +7,6 @@ export const TTL_OFF = '#restored';
 /** How long `status()` reports the failed restore of a single table. */
 const FAILURE_KEPT_MS = 24 * 3_600_000;
 
-/** See src/js/restore.rs. */
-export interface RestoreEngine extends Engine {
-  hasItems(): boolean;
-  restoreBounds(piece: Uint8Array): Uint32Array | undefined;
-  unfilledTables(job: number): string[];
-}
-
 /** The part of a job that never changes. */
 export interface JobHeader {
   readonly id: number;
@@ -79,7 +72,7 @@ export function setJobState(engine: Engine, { id }: JobHeader, state: JobState):
   setNames(engine, `${JOBS}/${id}`, [JSON.stringify(state)]);
 }
 
-export const unfilledTables = (engine: Engine, { id }: JobHeader): string[] => (engine as RestoreEngine).unfilledTables(id);
+export const unfilledTables = (engine: Engine, { id }: JobHeader): string[] => engine.unfilledTables(id);
 
 /** Whether a job needs another step. A failed restore of a database keeps its tables, so that it stays unavailable. */
 export const hasWork = (engine: Engine, job: JobHeader): boolean =>

@@ -26,8 +26,8 @@ import {
   type Subscriber,
 } from './backend.js';
 import type { ControlName } from './control.js';
-import { type Engine, type EngineModule, Flag, Register, Status } from './engine.js';
-import { type Loader, loaders, type ReadRound } from './loader.js';
+import { type Engine, type EngineModule, Flag, type ReadRound, Register, Status } from './engine.js';
+import { type Loader, loaders } from './loader.js';
 import { Pending } from './pending.js';
 import { type CallGate, type ReplicaOwner, type Resume, SYNC_STATUS } from './replica-hooks.js';
 import { Responder } from './responder.js';
@@ -36,7 +36,6 @@ import type { ResponseKind, SessionPersistence } from './session-persistence.js'
 import { SessionTenant } from './session-tenant.js';
 import { SessionTimer } from './session-timer.js';
 import { SliceQueue } from './slice-queue.js';
-import type { StoredEngine } from './stored-format.js';
 import { Subscribers } from './subscribers.js';
 import { SupersededError } from './superseded-error.js';
 
@@ -540,10 +539,10 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   /** Also works while the session drains, because requests still complete then. */
-  useStored<Result>(use: (engine: StoredEngine) => Result): Result {
+  useStored<Result>(use: (engine: Engine) => Result): Result {
     if (this.hasFailed || this.isSuperseded) throw this.rejection;
     try {
-      return use(this.engine as Engine & StoredEngine);
+      return use(this.engine);
     } catch (error) {
       throw this.fail(error);
     }

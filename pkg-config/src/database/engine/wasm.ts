@@ -1,7 +1,7 @@
 // Instantiates the wasm module. All databases of a process share one instance until a trap corrupts it. Later databases then get a new
 // instance of the already compiled module.
 //
-// The package's public declarations do not import this file, because the generated code names types that not every host declares.
+// The package's public declarations do not import this file, because it names types that not every host declares.
 
 import { ModuleLoadError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
@@ -62,7 +62,7 @@ export async function instantiate(Guard?: typeof TerminationGuard): Promise<Wasm
   });
   const termination = Guard && new Guard(instance.exports);
   const { exports } = termination ?? instance;
-  const bind = () => glue.__wbg_finalize_init({ exports } as WebAssembly.Instance, module);
+  const bind = () => glue.__wbg_finalize_init({ exports }, module);
   bind();
   // That also clears the glue's cached views.
   termination?.onDiscard.push(bind);

@@ -4,11 +4,11 @@ import type { StorageAdapter } from '../storage/adapter.js';
 import { getValue } from '../storage/values.js';
 import type { Found } from './recovery.js';
 
-export const claimValue = ({ writtenTerm, group }: Pick<Found<unknown>, 'writtenTerm' | 'group'>): Uint8Array =>
+export const claimValue = ({ writtenTerm, group }: Pick<Found, 'writtenTerm' | 'group'>): Uint8Array =>
   new TextEncoder().encode(`${writtenTerm.toString(16)}-${group.toString(16)}`);
 
 /** Whether a pending claim continues from another state than the one that was found. A claim that is gone may have. */
-export async function hasRivalClaim(storage: StorageAdapter, found: Found<unknown>): Promise<boolean> {
+export async function hasRivalClaim(storage: StorageAdapter, found: Found): Promise<boolean> {
   if (found.group === 0) return false;
   const own = claimValue(found).join();
   for (const key of found.pendingClaims) {

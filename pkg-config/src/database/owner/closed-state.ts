@@ -22,7 +22,7 @@ export interface WritableCloseRecord extends CloseRecord {
 /** By adapter. An application's wrapper has none, because it may change the keys. */
 export const closeRecords = /* @__PURE__ */ new WeakMap<object, WritableCloseRecord>();
 
-function isClosedState([generation, batch, epoch]: ClosedState, found: Found<unknown>): boolean {
+function isClosedState([generation, batch, epoch]: ClosedState, found: Found): boolean {
   const recovered = found.checkpoint?.generation ?? 0;
   if (recovered > generation || found.group > batch || found.writtenTerm > epoch) return false;
   // A fallback from a damaged root has its own warning.
@@ -57,7 +57,7 @@ function mixedFilesError(database: string, { path }: CloseRecord, cause?: Error)
  *
  * @throws StorageError `damaged`
  */
-export async function recoverClosed<Result extends Found<{ free(): void }> | undefined>(
+export async function recoverClosed<Result extends Found | undefined>(
   record: CloseRecord | undefined,
   database: string,
   recover: () => Promise<Result>,

@@ -6,18 +6,9 @@ import { DatabaseClosedError } from '../../base/errors.js';
 import { deadlineTimer } from '../../base/host-timers.js';
 import { nextTurn } from '../../base/next-turn.js';
 import { StorageError } from '../../base/storage-error.js';
+import type { Engine } from '../engine/engine.js';
 import type { Loader } from '../engine/loader.js';
-import type {
-  Action,
-  ActionOf,
-  Batches,
-  DatabaseEvent,
-  Job,
-  Location,
-  Outcome,
-  Retained,
-  StoredEngine,
-} from '../engine/stored-format.js';
+import type { Action, ActionOf, Batches, DatabaseEvent, Job, Location, Outcome, Retained } from '../engine/stored-format.js';
 import { outputDecoder, recycle, reusingDecoder } from './output.js';
 import type { ListedSegment } from './segments.js';
 
@@ -79,7 +70,7 @@ export class Driver {
   #stop: { readonly reason: unknown; readonly drained: Deferred } | undefined;
 
   constructor(
-    private readonly engine: StoredEngine,
+    private readonly engine: Engine,
     private readonly loader: Loader,
     private readonly log: CommitLog,
     private readonly listener: DriverListener,
@@ -94,7 +85,7 @@ export class Driver {
   }
 
   /** Calls the engine. Returns undefined if the driver has stopped, or stops because the call throws. */
-  use<Value>(call: (engine: StoredEngine) => Value): Value | undefined {
+  use<Value>(call: (engine: Engine) => Value): Value | undefined {
     if (this.#stop !== undefined) return undefined;
     try {
       return call(this.engine);
@@ -181,7 +172,7 @@ export class Driver {
 
   #poll(): void {
     const decoder = this.log.releasesBytes ? reusingDecoder : outputDecoder;
-    const poll = (engine: StoredEngine) => engine.poll(decoder);
+    const poll = (engine: Engine) => engine.poll(decoder);
     for (;;) {
       const output = this.use(poll);
       if (output === undefined) return;

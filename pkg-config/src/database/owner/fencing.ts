@@ -18,7 +18,7 @@ const POLLS_MAX = 20;
 const POLL_MS = 50;
 
 /** What an owner has found in the storage when it opened the database. */
-export type Opened = Omit<Found<unknown>, 'engine'>;
+export type Opened = Omit<Found, 'engine'>;
 
 export const deletedError = (database: string): StorageError =>
   new StorageError('taken', `another process has deleted the database "${database}" since this one opened it`);
@@ -34,7 +34,7 @@ export class Fencing {
   readonly #checks = new SharedCheck(() => this.#check());
 
   constructor(
-    private readonly format: StoredFormat<unknown>,
+    private readonly format: StoredFormat,
     private readonly storage: StorageAdapter,
     private readonly database: string,
     private readonly opened: Opened,

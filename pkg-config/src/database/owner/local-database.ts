@@ -1,14 +1,13 @@
 // An engine in this thread, with what stores it.
 import type { Engine, EngineModule } from '../engine/engine.js';
-import type { StoredEngine } from '../engine/stored-format.js';
 import type { EncryptedStorage, MasterKey } from '../storage/encryption/encrypted-storage.js';
 import type { Persistence } from './persistence.js';
 import type { StorageEvents } from './storage-events.js';
 
 export interface StoredDatabase {
   readonly module: EngineModule;
-  readonly engine: Engine & StoredEngine;
-  readonly persistence: Persistence<Engine & StoredEngine>;
+  readonly engine: Engine;
+  readonly persistence: Persistence;
   /** Set if the database is encrypted. */
   readonly encryption?: EncryptedStorage;
   /** Set if the engine was changed after it was loaded. */

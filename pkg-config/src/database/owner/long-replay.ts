@@ -1,6 +1,7 @@
 // Decides whether a Durable Object that has replayed a long journal takes a checkpoint at its first write, so that later loads are faster.
+
+import type { Engine } from '../engine/engine.js';
 import { resourcesOf } from '../engine/resources.js';
-import type { StoredEngine } from '../engine/stored-format.js';
 import { journalValue } from '../storage/keys.js';
 import type { Opened } from './fencing.js';
 
@@ -13,7 +14,7 @@ const COMMITS_MIN = 32;
 /** Each load is billed for reading every value. From this number on, that costs more than the checkpoints. */
 const VALUES_MIN = 32;
 
-export function needsEarlyCheckpoint(engine: StoredEngine, database: string, opened: Opened): boolean {
+export function needsEarlyCheckpoint(engine: Engine, database: string, opened: Opened): boolean {
   const checkpointed = opened.checkpoint?.group ?? 0;
   if (opened.journalTail !== undefined || opened.group - checkpointed < COMMITS_MIN) return false;
   const { storedBytes, isStorageFull } = resourcesOf(engine);

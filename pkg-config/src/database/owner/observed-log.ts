@@ -1,4 +1,4 @@
-import type { StoredEngine } from '../engine/stored-format.js';
+import type { Engine } from '../engine/engine.js';
 import type { Driver } from './driver.js';
 import type { LogObserver } from './log-observer.js';
 import type { OwnerLog } from './owner-log.js';
@@ -12,7 +12,7 @@ export interface ObservedLog {
   /** Makes the next batch begin a new value. */
   sealJournal(): void;
   /** Calls the engine. Returns undefined once that is gone. */
-  use<Result>(call: (engine: StoredEngine) => Result): Result | undefined;
+  use<Result>(call: (engine: Engine) => Result): Result | undefined;
   /** Must precede the first write. */
   observe(observer: LogObserver): void;
 }

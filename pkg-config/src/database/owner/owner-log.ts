@@ -63,7 +63,7 @@ export class OwnerLog implements CommitLog {
   readonly #batches = new Queue();
 
   constructor(
-    private readonly format: StoredFormat<unknown>,
+    private readonly format: StoredFormat,
     private readonly storage: JournalStorage,
     private readonly database: string,
     readonly opened: Opened,

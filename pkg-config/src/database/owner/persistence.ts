@@ -11,18 +11,12 @@ import { Queue } from '../../base/queue.js';
 import { StorageError } from '../../base/storage-error.js';
 import { hasSlices, isUnlimited } from '../../base/time-slice.js';
 import type { StorageState } from '../engine/backend.js';
+import type { Engine } from '../engine/engine.js';
 import { Loader, loaders } from '../engine/loader.js';
 import { resourcesOf } from '../engine/resources.js';
 import { type CompactionProgress, noHooks, type ResponseKind, type SessionPersistence } from '../engine/session-persistence.js';
 import { SliceQueue } from '../engine/slice-queue.js';
-import {
-  type DatabaseEvent,
-  type Job as EngineJob,
-  type Loss,
-  type StoredEngine,
-  type StoredFormat,
-  Wait,
-} from '../engine/stored-format.js';
+import { type DatabaseEvent, type Job as EngineJob, type Loss, type StoredFormat, Wait } from '../engine/stored-format.js';
 import { type Job, NEVER } from '../jobs/job.js';
 import type { Jobs } from '../jobs/jobs.js';
 import { COMMIT_RETRY, SPACE_PROBE } from '../jobs/kinds.js';
@@ -92,7 +86,7 @@ export async function abandonedStores(): Promise<void> {
 }
 
 /** Stores the changes of one engine. */
-export class Persistence<Engine extends StoredEngine> implements SessionPersistence {
+export class Persistence implements SessionPersistence {
   readonly damagedCheckpoints: readonly Error[];
   readonly isLegacy: boolean;
   readonly mayWriteUnasked: boolean;
@@ -159,7 +153,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   #isCleanClose = false;
 
   constructor(
-    format: StoredFormat<unknown>,
+    format: StoredFormat,
     storage: StorageAdapter,
     database: string,
     engine: Engine,

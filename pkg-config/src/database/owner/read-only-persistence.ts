@@ -2,9 +2,9 @@
 import { DatabaseClosedError } from '../../base/errors.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { StorageState } from '../engine/backend.js';
+import type { Engine } from '../engine/engine.js';
 import { Loader, loaders } from '../engine/loader.js';
 import { noHooks, type SessionPersistence } from '../engine/session-persistence.js';
-import type { StoredEngine } from '../engine/stored-format.js';
 import type { Jobs } from '../jobs/jobs.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { Segments } from './segments.js';
@@ -40,7 +40,7 @@ export class ReadOnlyPersistence implements SessionPersistence {
   constructor(
     private readonly opened: OpenedState,
     private readonly database: string,
-    private readonly engine: StoredEngine,
+    private readonly engine: Engine,
     readonly damagedCheckpoints: readonly Error[],
     readonly jobs: Jobs,
     notify: (event: StorageEvent) => void,

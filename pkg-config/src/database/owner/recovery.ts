@@ -4,8 +4,9 @@
 import { joined } from '../../base/bytes.js';
 import { StorageError } from '../../base/storage-error.js';
 import { requestBreather } from '../engine/breathers.js';
+import type { Engine, ReplayJob } from '../engine/engine.js';
 import { Loader } from '../engine/loader.js';
-import type { ReplayJob, StoredFormat } from '../engine/stored-format.js';
+import type { StoredFormat } from '../engine/stored-format.js';
 import type { Pauses } from '../options/host.js';
 import { memoryPause } from '../options/memory-budget.js';
 import type { ProgressHandler, Settings } from '../options/options.js';
@@ -62,7 +63,7 @@ export interface Checkpoint {
 }
 
 /** What was found in a storage. */
-export interface Found<Engine> {
+export interface Found {
   /** Undefined if the storage has no such database. */
   readonly engine: Engine | undefined;
   /** Undefined for a new database, for one without a checkpoint, and for a snapshot of version 2. */
@@ -120,17 +121,13 @@ export const NOTHING_STORED = {
 } as const;
 
 /** The keys that tell what a database's newest state is. */
-export async function stateKeys<Engine>(
-  format: StoredFormat<Engine>,
-  storage: StorageAdapter,
-  database: string,
-): Promise<string[]> {
+export async function stateKeys(format: StoredFormat, storage: StorageAdapter, database: string): Promise<string[]> {
   const roots = await storedKeys(storage, database, format.manifestPrefix(database));
   return [...roots, ...(await storedKeys(storage, database, journalPrefix(database)))];
 }
 
 /** Like {@link stateKeys}, after an interrupted deletion has been completed. */
-async function settledKeys<Engine>(format: StoredFormat<Engine>, storage: StorageAdapter, database: string): Promise<string[]> {
+async function settledKeys(format: StoredFormat, storage: StorageAdapter, database: string): Promise<string[]> {
   const keys = await stateKeys(format, storage, database);
   if (!keys.includes(deletionKey(database))) return keys;
   await completeDeletion(storage, database);
@@ -138,7 +135,7 @@ async function settledKeys<Engine>(format: StoredFormat<Engine>, storage: Storag
 }
 
 /** The state keys of a database without those that a deletion has voided, and the starting point of a new database if there are none. */
-export async function survey<Engine>(format: StoredFormat<Engine>, storage: StorageAdapter, database: string) {
+export async function survey(format: StoredFormat, storage: StorageAdapter, database: string) {
   const keys = await settledKeys(format, storage, database);
   const terms = storage.isExclusive === true ? [] : await storedKeys(storage, database, termPrefix(database));
   const tombstones = terms.filter(isTombstone);
@@ -165,13 +162,13 @@ export async function survey<Engine>(format: StoredFormat<Engine>, storage: Stor
  * @throws StorageError `damaged` if something is stored and cannot be read: an empty database would hide the loss; `newer` if a later
  * release has written it; what the storage throws
  */
-export async function recover<Engine>(
-  format: StoredFormat<Engine>,
+export async function recover(
+  format: StoredFormat,
   storage: StorageAdapter,
   database: string,
   options: () => unknown,
   { onProgress, needsAllBlocks, host }: Pick<Settings, 'onProgress' | 'needsAllBlocks'> & Partial<Pick<Settings, 'host'>>,
-): Promise<Found<Engine>> {
+): Promise<Found> {
   let keys = await settledKeys(format, storage, database);
   const read = (skipsDamage: boolean) =>
     recoverFrom(keys, format, storage, database, options, { onProgress, skipsDamage, pauses: host?.pauses });
@@ -194,14 +191,14 @@ export async function recover<Engine>(
   throw new StorageError('busy', `another process is writing to the database "${database}" faster than this one can load it`);
 }
 
-async function recoverFrom<Engine>(
+async function recoverFrom(
   keys: readonly string[],
-  format: StoredFormat<Engine>,
+  format: StoredFormat,
   storage: StorageAdapter,
   database: string,
   options: () => unknown,
   reading: Reading,
-): Promise<Found<Engine>> {
+): Promise<Found> {
   const terms = storage.isExclusive === true ? [] : await storedKeys(storage, database, termPrefix(database));
   const allRoots = keys.flatMap((key) => {
     const generation = format.generationOf(database, key);
@@ -266,7 +263,7 @@ async function recoverFrom<Engine>(
     // Torn values prove neither that the database is empty nor that it is unencrypted.
     if (state.group === 0) await rejectUnlessNew();
   } catch (error) {
-    (state.engine as { free(): void }).free();
+    state.engine!.free();
     throw error;
   }
   return { ...found, ...state };
@@ -294,17 +291,17 @@ function unreadable(database: string, cause: StorageError): StorageError {
   });
 }
 
-type State<Engine> = Omit<Found<Engine>, 'term' | 'writtenTerm' | 'pendingClaims' | 'keys' | 'refused'>;
+type State = Omit<Found, 'term' | 'writtenTerm' | 'pendingClaims' | 'keys' | 'refused'>;
 
 type ReadValue = Pick<JournalValue, 'key' | 'first'> & { readonly value: Uint8Array };
 
 /** Reads one of the states that a storage has. */
-class Reader<Engine> {
+class Reader {
   private readonly breath: (bytes?: number) => Promise<void>;
   private readonly segments: Segments;
 
   constructor(
-    private readonly format: StoredFormat<Engine>,
+    private readonly format: StoredFormat,
     private readonly storage: StorageAdapter,
     private readonly database: string,
     private readonly options: () => unknown,
@@ -318,7 +315,7 @@ class Reader<Engine> {
   }
 
   /** The state of a root; undefined if it is void. @throws StorageError `damaged` if it is not whole, `newer` */
-  async read(generation: number, key: string): Promise<State<Engine> | undefined> {
+  async read(generation: number, key: string): Promise<State | undefined> {
     const root = await getValue(this.storage, key);
     if (root === undefined) throw new StorageError('damaged', 'the checkpoint root is missing');
     rejectIfEncrypted(this.database, root);
@@ -383,7 +380,7 @@ class Reader<Engine> {
     return false;
   }
 
-  private async snapshot(generation: number, manifest: Uint8Array): Promise<State<Engine>> {
+  private async snapshot(generation: number, manifest: Uint8Array): Promise<State> {
     const { database, format, options, storage } = this;
     if (this.values.length > 0) throw new StorageError('damaged', 'the checkpoint is older than the journal');
     const job = this.checked(() => new format.RecoveryJob(database, generation, manifest, options()));
@@ -402,7 +399,7 @@ class Reader<Engine> {
   }
 
   /** The state of a checkpoint with the journal behind it; without a root, that of the journal alone. */
-  async replay(root: Uint8Array | undefined, generation: number): Promise<State<Engine>> {
+  async replay(root: Uint8Array | undefined, generation: number): Promise<State> {
     const job = this.checked(() => new this.format.ReplayJob(root, generation, this.options()));
     let checkpoint: Checkpoint | undefined;
     let journal: { readonly journalBytes: number; readonly journalValues: number; readonly last: ReadValue | undefined };
@@ -425,7 +422,7 @@ class Reader<Engine> {
     return { engine, checkpoint, isSnapshot: false, group, ...sizes, tornTail };
   }
 
-  private async checkpoint(job: ReplayJob<Engine>, generation: number): Promise<Checkpoint> {
+  private async checkpoint(job: ReplayJob, generation: number): Promise<Checkpoint> {
     const place = job.cataloguePlace;
     const [, , , bytes] = place;
     if (bytes === undefined) return this.pages(job, generation);
@@ -435,7 +432,7 @@ class Reader<Engine> {
   }
 
   /** Loads all segments, if the database is resident. */
-  private async preload(job: ReplayJob<Engine>): Promise<void> {
+  private async preload(job: ReplayJob): Promise<void> {
     const loader = new Loader(job, this.segments, this.reading.pauses);
     const catalogueBytes = job.cataloguePlace[3] ?? 0;
     let total = 0;
@@ -449,7 +446,7 @@ class Reader<Engine> {
     await loader.until(isDone, false);
   }
 
-  private async pages(job: ReplayJob<Engine>, generation: number): Promise<Checkpoint> {
+  private async pages(job: ReplayJob, generation: number): Promise<Checkpoint> {
     const pages = new Set<string>();
     let bytes = 0;
     const read = async ([term, number, length]: readonly [number, number, number]): Promise<Uint8Array> => {
@@ -480,7 +477,7 @@ class Reader<Engine> {
     return { generation, group, pages };
   }
 
-  private async journal(job: ReplayJob<Engine>, rootTerm: number) {
+  private async journal(job: ReplayJob, rootTerm: number) {
     let hasLegacyJournal = false;
     let journalBytes = 0;
     let journalValues = 0;
@@ -519,7 +516,7 @@ class Reader<Engine> {
   }
 
   /** Replays the batches that the job has and that precede `unread`. Returns the number of the last one. */
-  private async replayBefore(job: ReplayJob<Engine>, unread: number): Promise<number> {
+  private async replayBefore(job: ReplayJob, unread: number): Promise<number> {
     for (;;) {
       const last = this.checked(() => job.replay(unread));
       if (last !== undefined) return last;

@@ -1,14 +1,12 @@
 // What an opening needs to know of a built-in storage, beyond the contract of an adapter. So no deployment has to name a storage's class.
 
-import type { Engine } from '../engine/engine.js';
-import type { StoredEngine } from '../engine/stored-format.js';
 import type { Settings } from '../options/options.js';
 import type { CipherSession } from '../storage/encryption/encrypted-storage.js';
 import type { WriteDeadline } from '../storage/write-deadline.js';
 import type { Persistence } from './persistence.js';
 import type { Found } from './recovery.js';
 
-export type PersistenceArguments = ConstructorParameters<typeof Persistence<Engine & StoredEngine>>;
+export type PersistenceArguments = ConstructorParameters<typeof Persistence>;
 
 export interface StorageTraits {
   /** The name of its deployment in the platform, if its methods do not decide that. */
@@ -22,11 +20,11 @@ export interface StorageTraits {
   readonly hasFence?: boolean;
   /** Set if a load can take over the engine of an earlier instance, or skip a part of the journal. */
   readonly load?: {
-    readonly continued: (Found<Engine & StoredEngine> & { readonly cipherSession?: CipherSession | undefined }) | undefined;
+    readonly continued: (Found & { readonly cipherSession?: CipherSession | undefined }) | undefined;
     journalAfter: string | undefined;
   };
   /** Replaces the constructor of `Persistence`. */
-  persistence?(settings: Settings, ...args: PersistenceArguments): Persistence<Engine & StoredEngine>;
+  persistence?(settings: Settings, ...args: PersistenceArguments): Persistence;
   /** Called with the lock, before anything is stored. @throws StorageError if the database must not be created */
   rejectNewName?(settings: Settings, isEmpty: () => Promise<boolean>): Promise<void>;
   /** Runs a rewrite of the whole database within the host's limits. */

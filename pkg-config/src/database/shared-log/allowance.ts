@@ -1,6 +1,6 @@
 // The account of all background work of an instance, in steps. "Steps" in docs/internals/shared-storage.md has what each host allows.
 import { elapsedMs } from '../../base/host-timers.js';
-import type { StoredEngine } from '../engine/stored-format.js';
+import type { Engine } from '../engine/engine.js';
 import { CLEANUP_PAUSE_MS } from '../jobs/kinds.js';
 import type { Settings } from '../options/options.js';
 import { loadOf } from './merge-pace.js';
@@ -104,7 +104,7 @@ export class Allowance {
   }
 
   /** Whether the next commit starts no checkpoint at the log's limit. With data to erase, that work would fall to the cleanup, and delay it. */
-  defersCheckpoint(engine: StoredEngine): boolean {
+  defersCheckpoint(engine: Engine): boolean {
     if (!this.#isSpent || !Number.isNaN(engine.cleanupDue())) return false;
     const { logLoad, mergeLag } = loadOf(engine);
     return logLoad === 0 && mergeLag < DEFERRAL_LAG;

@@ -33,14 +33,14 @@ export interface SingleWriterState {
   isCurrent(): Promise<boolean>;
 }
 
-export class Conversion<Engine> {
+export class Conversion {
   /** The storage without the marker, which makes a single writer reject the database. */
   readonly #unmarked: StorageAdapter;
 
   /** `knownKeys` were there before the encryption key was read. Without them, the first load defines them. */
   constructor(
     /** Replaced with the wasm instance. */
-    public format: StoredFormat<Engine>,
+    public format: StoredFormat,
     private readonly storage: StorageAdapter,
     private readonly database: string,
     private readonly anchor: Anchor,
@@ -69,13 +69,13 @@ export class Conversion<Engine> {
   async load(
     options: () => unknown,
     reading: Parameters<typeof recover>[4],
-  ): Promise<Pick<Found<Engine>, 'engine' | 'refused'> & { state: SingleWriterState }> {
+  ): Promise<Pick<Found, 'engine' | 'refused'> & { state: SingleWriterState }> {
     const { format, database } = this;
     const found = await recover(format, this.#unmarked, database, options, reading);
     checkReplica(found.engine);
     this.knownKeys ??= found.keys;
     if ([...found.keys].some((key) => isTombstone(key) && !this.knownKeys!.has(key))) {
-      (found.engine as { free(): void } | undefined)?.free();
+      found.engine?.free();
       throw deletedError(database);
     }
     const fencing = new Fencing(format, this.#unmarked, database, found);

@@ -32,7 +32,7 @@ export function attachShipper(
   settings: Settings,
   stored: StoredDatabase,
   storage: StorageAdapter,
-  found: Omit<Found<unknown>, 'refused'>,
+  found: Omit<Found, 'refused'>,
 ) {
   const hasCostlyListing = traitsOf(settings.storage).archive === 'object';
   return Shipper.attach(settings, stored, storage, found, {

@@ -11,7 +11,7 @@ import { lineageOf } from '../../database/archive/lineage.js';
 import { withoutSuperseded } from '../../database/archive/rivals.js';
 import { hasCommits, readState } from '../../database/archive/shipping-state.js';
 import type { Engine } from '../../database/engine/engine.js';
-import { blockingJob, type RestoreEngine } from '../../database/engine/restore-state.js';
+import { blockingJob } from '../../database/engine/restore-state.js';
 import type { Settings } from '../../database/options/options.js';
 import { isStorageAdapter, type StorageAdapter } from '../../database/storage/adapter.js';
 import { archiveKey } from '../../database/storage/keys.js';
@@ -52,7 +52,7 @@ export async function admitCreation(
 export function admitUnused(settings: Settings, storage: StorageAdapter, engine: Engine): Promise<boolean> {
   const isRestored = lineageOf(engine) !== undefined || blockingJob(engine) !== undefined;
   const isUnused = async () =>
-    !isRestored && !(engine as RestoreEngine).hasItems() && (await getValue(storage, archiveKey(settings.name))) === undefined;
+    !isRestored && !engine.hasItems() && (await getValue(storage, archiveKey(settings.name))) === undefined;
   return admitCreation(settings, storage, isUnused).catch((error) => {
     engine.free();
     throw error;

@@ -6,6 +6,7 @@ import { isTrap } from '../../base/trap.js';
 import { backfilled } from '../../database/engine/backfilled.js';
 import { engineModule } from '../../database/engine/engine.js';
 import { compact, type SalvageReport, verify } from '../../database/engine/maintenance.js';
+import type { StoredFormat } from '../../database/engine/stored-format.js';
 import { masterKeys, type Settings } from '../../database/options/options.js';
 import type { LocalDatabase, StoredDatabase } from '../../database/owner/local-database.js';
 import { isDamage, survey } from '../../database/owner/recovery.js';
@@ -13,17 +14,7 @@ import { release, withShared } from '../../database/owner/sharing.js';
 import type { StorageAdapter } from '../../database/storage/adapter.js';
 import { type OpenDatabase, withSession } from '../deployment.js';
 import { Location } from '../locations.js';
-import {
-  encrypted,
-  type Format,
-  formatOf,
-  openAlone,
-  openStorage,
-  persist,
-  surveyEmpty,
-  withDeadline,
-  withIndexes,
-} from '../owner.js';
+import { encrypted, formatOf, openAlone, openStorage, persist, surveyEmpty, withDeadline, withIndexes } from '../owner.js';
 import { deploymentOf } from '../selection.js';
 import { shared } from '../shared.js';
 import { Source } from '../source.js';
@@ -100,7 +91,7 @@ async function storeCorrections(settings: Settings): Promise<string[]> {
   }
 }
 
-async function storeReadable(format: Format, source: Source, to: Settings): Promise<SalvageReport> {
+async function storeReadable(format: StoredFormat, source: Source, to: Settings): Promise<SalvageReport> {
   const found = await recoverPrefix(source);
   const { engine, damagedJournal } = found;
   let storage: StorageAdapter | undefined;

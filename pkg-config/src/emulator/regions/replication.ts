@@ -2,8 +2,7 @@
 // engines make the decisions: see docs/internals/cluster.md.
 
 import { hostMicrotask } from '../../base/host-timers.js';
-
-import type { RegionEngine, ReplicationBatch } from '../../database/engine/regions.js';
+import type { Engine, ReplicationBatch } from '../../database/engine/engine.js';
 import type { Session } from '../../database/engine/session.js';
 import type { JointClock } from './joint-clock.js';
 import type { RegionNetwork } from './region-network.js';
@@ -28,10 +27,6 @@ const SAVES_MAX = 20;
 /** A response waits so long for a deleted replica's last writes. An unavailable partition delays only the deletion. */
 const HANDOVER_MS_MAX = 1000;
 const HANDOVER_POLL_MS = 5;
-
-function use<Result>({ session }: Site, call: (engine: RegionEngine) => Result): Result {
-  return session.use((engine) => call(engine as unknown as RegionEngine));
-}
 
 export class Replication {
   readonly #sites: readonly Site[];
@@ -62,7 +57,7 @@ export class Replication {
     });
     const first = this.#sites[0]!;
     for (const site of this.#sites) {
-      if (site !== first) use(site, (engine) => use(first, (other) => engine.joinRegion(other)));
+      if (site !== first) site.session.use((engine) => first.session.use((other) => engine.joinRegion(other)));
       site.session.onChange(() => this.#replicateSoon(site), false);
       this.#delayTableChanges(site.session);
     }
@@ -129,7 +124,7 @@ export class Replication {
 
   #checkHandovers(): void {
     this.#isApplyingHandover = this.#sites.some(
-      (site) => site.session.isOpen && use(site, (engine) => engine.isApplyingHandover()),
+      (site) => site.session.isOpen && site.session.use((engine) => engine.isApplyingHandover()),
     );
   }
 
@@ -143,8 +138,8 @@ export class Replication {
     this.#clock.meet(site.session, this.#clock.now(), false, () => this.#replicate(site));
   }
 
-  #change({ session }: Site, call: (engine: RegionEngine) => void): void {
-    if (session.isOpen) this.#clock.inBackground(() => session.change((engine) => call(engine as unknown as RegionEngine)));
+  #change({ session }: Site, call: (engine: Engine) => void): void {
+    if (session.isOpen) this.#clock.inBackground(() => session.change(call));
   }
 
   /** Sends and stores what a region has changed. */
@@ -154,9 +149,9 @@ export class Replication {
       // What the region itself changes below is sent in this turn. So `#replicateSoon` is not to ask for another one.
       this.#due.add(site);
       this.#settle(site);
-      if (use(site, (engine) => engine.needsCoordination())) this.#coordinate();
+      if (site.session.use((engine) => engine.needsCoordination())) this.#coordinate();
       for (const other of this.#sites) if (other !== site) this.#send(site, other);
-      site.storage.save(() => use(site, (engine) => engine.storageMark()));
+      site.storage.save(() => site.session.use((engine) => engine.storageMark()));
     }
     if (!site.session.isOpen) this.#settling.delete(site);
     this.#holdClock(site);
@@ -165,7 +160,7 @@ export class Replication {
 
   #send(from: Site, to: Site): void {
     for (;;) {
-      const batch = use(from, (engine) => engine.takeBatch(to.name));
+      const batch = from.session.use((engine) => engine.takeBatch(to.name));
       if (batch === undefined) return;
       this.#network.send(from.name, to.name, batch.oldest, () => this.#deliver(from, to, batch));
     }
@@ -174,7 +169,7 @@ export class Replication {
   #deliver(from: Site, to: Site, batch: ReplicationBatch): void {
     this.#change(to, (engine) => {
       this.lostWrites += engine.receiveBatch(this.#clock.now(), batch);
-      if (from.session.isOpen) use(from, (sender) => sender.noteArrival(this.#clock.now(), to.name, batch));
+      if (from.session.isOpen) from.session.use((sender) => sender.noteArrival(this.#clock.now(), to.name, batch));
     });
     this.#delivered += batch.rows;
     batch.free();
@@ -184,14 +179,14 @@ export class Replication {
   /** A save has ended: with the mark that is stored, or without one. */
   #stored(site: Site, mark: number | undefined): void {
     if (mark !== undefined && site.session.isOpen) {
-      use(site, (engine) => engine.noteStored(mark));
+      site.session.use((engine) => engine.noteStored(mark));
       this.#replicate(site);
     } else this.#holdClock(site);
   }
 
   #holdClock(site: Site): void {
     const isSaving = site.storage.pending !== undefined && site.session.isOpen;
-    this.#clock.hold(site, isSaving && use(site, (engine) => engine.isStorageAwaited()));
+    this.#clock.hold(site, isSaving && site.session.use((engine) => engine.isStorageAwaited()));
   }
 
   /** Lets each open region do what its global tables need of each other one, until nothing changes any more. */
@@ -210,7 +205,7 @@ export class Replication {
           );
         }
       }
-    } while (open().filter((site) => use(site, (engine) => engine.needsCoordination())).length > 0);
+    } while (open().filter((site) => site.session.use((engine) => engine.needsCoordination())).length > 0);
     this.#checkHandovers();
     if (Number.isFinite(retryAt)) this.#clock.meet(this, retryAt, false, () => this.#coordinate());
     else this.#clock.cancel(this);
@@ -239,8 +234,8 @@ export class Replication {
   #forget(): void {
     this.#delivered = 0;
     if (!this.#sites.every(({ session }) => session.isOpen)) return;
-    const backlogs = this.#sites.map((site) => use(site, (engine) => engine.backlog()));
+    const backlogs = this.#sites.map((site) => site.session.use((engine) => engine.backlog()));
     const horizon = Math.min(this.#network.oldest, ...backlogs);
-    for (const site of this.#sites) use(site, (engine) => engine.forgetVersions(horizon));
+    for (const site of this.#sites) site.session.use((engine) => engine.forgetVersions(horizon));
   }
 }

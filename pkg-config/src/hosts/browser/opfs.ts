@@ -6,25 +6,16 @@ import { ignoreFull } from '../../base/storage-error.js';
 import { setTraits } from '../../database/owner/storage-traits.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from '../../database/storage/adapter.js';
 import { readInto } from '../../database/storage/direct-read.js';
+import type { OpfsStore } from '../../snowglobe_wasm.js';
 import type { HeldLock } from '../remote/web-lock.js';
 import { emptiedError } from './indexeddb-connection.js';
 import { INSTANCE_KEY, randomInstance } from './indexeddb-instance.js';
-import { type AccessHandle, checkOpfs, OpfsFile, opfsFailure, whenUnlocked } from './opfs-file.js';
+import { checkOpfs, OpfsFile, opfsFailure, whenUnlocked } from './opfs-file.js';
 import type { OpfsWatch } from './opfs-watch.js';
 import { sitePersistence } from './site-persistence.js';
 
-/** The module's `OpfsStore`. */
-interface Store {
-  read(key: string, offset: number, length: number): Uint8Array | undefined;
-  list(prefix: string): string[];
-  batch(keys: string[], values: (Uint8Array | undefined)[]): void;
-  append(key: string, bytes: Uint8Array): void;
-  reclaim(): boolean;
-  seal(): void;
-}
-
 /** Creates an instance of the wasm module, which belongs to a higher layer. */
-type Instantiate = () => Promise<{ readonly glue: { readonly OpfsStore: new (handle: AccessHandle) => Store } }>;
+type Instantiate = () => Promise<{ readonly glue: { readonly OpfsStore: typeof OpfsStore } }>;
 
 /** Deletes come in bursts, and new values often fill the space that they free. */
 const MAINTENANCE_DELAY_MS = 1_000;
@@ -50,12 +41,12 @@ export class OpfsStorage implements StorageAdapter {
   instance: string | undefined;
   readonly #name: string;
   readonly #file: OpfsFile;
-  readonly #store: Store;
+  readonly #store: OpfsStore;
   #isClosed = false;
   #isErased = false;
   #timer: ReturnType<typeof hostTimeout> | undefined;
 
-  private constructor(name: string, file: OpfsFile, store: Store) {
+  private constructor(name: string, file: OpfsFile, store: OpfsStore) {
     this.#name = name;
     this.siteData = file.watch;
     this.#file = file;
@@ -154,7 +145,7 @@ export class OpfsStorage implements StorageAdapter {
     this.lock?.release();
   }
 
-  #use<Result>(operation: (store: Store) => Result): Result {
+  #use<Result>(operation: (store: OpfsStore) => Result): Result {
     if (this.siteData.isEmptied || this.#isErased) throw emptiedError(this.#name);
     try {
       return operation(this.#store);

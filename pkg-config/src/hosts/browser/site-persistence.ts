@@ -1,6 +1,5 @@
 // Persistence in a browser. Most responses come from memory, so they would outlive the site's data without a check.
 import type { ResponseKind } from '../../database/engine/session-persistence.js';
-import type { StoredEngine } from '../../database/engine/stored-format.js';
 import type { Settings } from '../../database/options/options.js';
 import { Persistence } from '../../database/owner/persistence.js';
 import type { PersistenceArguments } from '../../database/owner/storage-traits.js';
@@ -14,11 +13,11 @@ export function sitePersistence(site: SiteData, settings: Settings, ...args: Per
   return new SitePersistence(site, new ReadDeadline(settings), ...args);
 }
 
-export class SitePersistence<Engine extends StoredEngine> extends Persistence<Engine> {
+export class SitePersistence extends Persistence {
   readonly #site: SiteData;
   readonly #deadline: ReadDeadline;
 
-  constructor(site: SiteData, deadline: ReadDeadline, ...args: ConstructorParameters<typeof Persistence<Engine>>) {
+  constructor(site: SiteData, deadline: ReadDeadline, ...args: ConstructorParameters<typeof Persistence>) {
     super(...args);
     this.#site = site;
     this.#deadline = deadline;

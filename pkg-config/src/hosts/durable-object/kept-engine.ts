@@ -2,7 +2,6 @@
 // proves that nothing has changed. Only the recovery is skipped: every other step of the load runs as usual.
 
 import type { Engine } from '../../database/engine/engine.js';
-import type { StoredEngine } from '../../database/engine/stored-format.js';
 import { type Settings, storedEngineOptions } from '../../database/options/options.js';
 import type { StoredDatabase } from '../../database/owner/local-database.js';
 import type { Found } from '../../database/owner/recovery.js';
@@ -13,13 +12,8 @@ import type { Handle, Lease } from './lease.js';
 import { track } from './leased-module.js';
 import { registry } from './registry.js';
 
-interface KeptEngine extends Engine, StoredEngine, Handle {
-  /** See src/js/detach.rs. */
-  detach(nowMs: number): Float64Array | undefined;
-}
-
 /** Replaces the result of a recovery. */
-export interface Continued extends Found<Engine & StoredEngine> {
+export interface Continued extends Found {
   readonly cipherSession: CipherSession | undefined;
 }
 
@@ -73,7 +67,7 @@ export async function takeKeptEngine(
   // Listings then begin with the newest value.
   guard.journalAfter = fingerprint.newestKey.slice(0, -1) || undefined;
   if ((await isUnchanged(guard, fingerprint)) && isUntouched() && !lease.isRevoked) {
-    const engine = track(predecessor.passTo(lease), lease, revoked) as KeptEngine;
+    const engine = track(predecessor.passTo(lease), lease, revoked) as Engine & Handle;
     registry.revoke(predecessor);
     const [group, journalBytes = 0, journalValues = 0] = engine.detach(Date.now()) ?? [];
     if (group !== undefined) return guard.continueWith({ ...opened, engine, group, journalBytes, journalValues });

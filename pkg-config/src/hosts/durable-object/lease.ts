@@ -5,7 +5,7 @@ import { isCore } from '../../base/edition.js';
 import { elapsedMs } from '../../base/host-timers.js';
 import { isTrap } from '../../base/trap.js';
 import type { Engine, EngineModule } from '../../database/engine/engine.js';
-import type { DirectSource, StoredEngine } from '../../database/engine/stored-format.js';
+import type { DirectSource } from '../../database/engine/stored-format.js';
 import type { Handover } from './kept-engine.js';
 
 /** An object in wasm memory, as wasm-bindgen generates it. */
@@ -77,7 +77,7 @@ export class Lease {
   /** Set if its owner is gone, and so needs no summary. */
   isOrphan = false;
   /** Undefined while the database is loading. */
-  #engine: (Engine & StoredEngine) | undefined;
+  #engine: Engine | undefined;
   #savedRevision: number | undefined;
   #hasTrapped = false;
   /** Set if it stays in an interrupted instance: see {@link mustStay}. */
@@ -103,7 +103,7 @@ export class Lease {
   }
 
   /** Notes that the storage has everything that `engine` has. */
-  markSaved(engine: Engine & StoredEngine): void {
+  markSaved(engine: Engine): void {
     this.#engine = engine;
     this.#savedRevision = engine.revision();
   }
@@ -122,7 +122,7 @@ export class Lease {
   }
 
   /** Undefined without a usable engine. The caller may be another object, which must not fail. */
-  #inspect<Result>(read: (engine: Engine & StoredEngine) => Result): Result | undefined {
+  #inspect<Result>(read: (engine: Engine) => Result): Result | undefined {
     try {
       return this.#engine === undefined || this.#hasTrapped ? undefined : read(this.#engine);
     } catch (error) {

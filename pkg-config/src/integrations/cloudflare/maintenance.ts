@@ -3,7 +3,6 @@
 import type { Backend } from '../../database/engine/backend.js';
 import type { Engine } from '../../database/engine/engine.js';
 import type { Session } from '../../database/engine/session.js';
-import type { StoredEngine } from '../../database/engine/stored-format.js';
 import { NEVER } from '../../database/jobs/job.js';
 import type { SharedAlarm } from './alarm.js';
 import type { AlarmWaker, ContinuousWork } from './alarm-waker.js';
@@ -33,11 +32,11 @@ function nextDeadline(engine: Engine): number {
 
 type Work = 'expiry' | 'backfill';
 
-const revisionOf = (session: Session): number => session.use((engine) => (engine as Engine & StoredEngine).revision());
+const revisionOf = (session: Session): number => session.use((engine) => engine.revision());
 
 const hasExpired = (session: Session): boolean => session.use((engine) => engine.sweep() <= engine.now());
 
-const hasBackfill = (session: Session): boolean => session.use((engine) => (engine as Engine & StoredEngine).isBackfilling());
+const hasBackfill = (session: Session): boolean => session.use((engine) => engine.isBackfilling());
 
 const isBackfillWaiting = (session: Session): boolean =>
   hasBackfill(session) && !session.use((engine) => engine.hasPostponed());

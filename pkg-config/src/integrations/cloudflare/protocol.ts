@@ -15,8 +15,9 @@ import { bodyBytesMax } from '../../base/bytes.js';
 import { isRecord } from '../../base/checks.js';
 import { fromBase64, toBase64 } from '../../base/codec/base64-json.js';
 import type { Failure } from '../../base/serialized-error.js';
+import type { Routing } from '../../base/types/routing.js';
 import type { EncodedRequest } from '../../database/engine/backend.js';
-import { type Hint, parseRouting, ROOT, type Routing } from './shard-map.js';
+import { type Hint, parseRouting, ROOT } from './shard-map.js';
 
 export const VERSION = 1;
 const SHARD_VERSION = 2;

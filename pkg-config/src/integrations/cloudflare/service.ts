@@ -1,13 +1,13 @@
 // The interface between an `ObjectHost` and the features that add RPC operations or jobs to it.
 import type { StatusSource } from '../../api/status/status.js';
 import type { Session } from '../../database/engine/session.js';
+import type { ShardIdentity } from '../../database/engine/shard.js';
 import type { Settings } from '../../database/options/options.js';
 import type { SharedAlarm } from './alarm.js';
 import type { AlarmWaker } from './alarm-waker.js';
 import type { Instance } from './host.js';
 import type { StorageLayout } from './layout.js';
 import type { ObjectState } from './platform.js';
-import type { ShardIdentity } from './spread/engine.js';
 import type { TemplateGuard } from './template-guard.js';
 
 /** Takes the body of a request, and returns that of its response. */

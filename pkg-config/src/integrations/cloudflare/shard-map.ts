@@ -3,6 +3,7 @@
 
 import { isRecord } from '../../base/checks.js';
 import { elapsedMs } from '../../base/host-timers.js';
+import type { KeyedTable, Route, Routing } from '../../base/types/routing.js';
 
 export const ROOT = 0;
 export const FIRST_HASH = '0'.repeat(16);
@@ -11,32 +12,6 @@ export const LAST_HASH = 'f'.repeat(16);
 /** The last hash of a range, given the first of the next range, if there is one. */
 export const lastHashBefore = (next: string | undefined): string =>
   next === undefined ? LAST_HASH : (BigInt(`0x${next}`) - 1n).toString(16).padStart(16, '0');
-
-/** The first hash of a shard, which never changes, and the shard's number. */
-export type Route = readonly [from: string, shard: number];
-
-export interface KeyedIndex {
-  readonly name: string;
-  /** The attributes of the partition key. */
-  readonly partition: readonly string[];
-}
-
-export interface KeyedTable extends KeyedIndex {
-  /** GSIs and vector indexes. Any other index is partitioned like its table. */
-  readonly indexes: readonly KeyedIndex[];
-}
-
-/** The routes and partition keys of one shard: the result of `engine.shardRouting()`. */
-export interface Routing {
-  readonly database: string;
-  /** The version of `tables`. */
-  readonly catalog: number;
-  /** The shard's own number, and its last hash. */
-  readonly number: number;
-  readonly to: string;
-  readonly routes: readonly Route[];
-  readonly tables: readonly KeyedTable[];
-}
 
 /** A summary of the sender's cached map. */
 export interface Hint {

@@ -3,8 +3,9 @@ import { SHARD_TIMEOUT_MS, unreachable, verdict, withTimeout } from '../../api/s
 import type { DatabaseStatus } from '../../api/status/types.js';
 import { commonWindow } from '../../api/status/window.js';
 import { retryDelay } from '../../base/retry-delay.js';
+import type { Route } from '../../base/types/routing.js';
 import { isRetryable, retryWaitMs } from './rpc-retries.js';
-import { FIRST_HASH, lastHashBefore, ROOT, type Route, shardName } from './shard-map.js';
+import { FIRST_HASH, lastHashBefore, ROOT, shardName } from './shard-map.js';
 
 /** The operation of an object that has not split or is the root, and the same as a call between shards. */
 export const STATUS = '#status';

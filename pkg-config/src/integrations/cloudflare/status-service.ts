@@ -4,10 +4,11 @@ import { type Report, seconds } from '../../api/status/report.js';
 import { inspect } from '../../api/status/status.js';
 import type { DatabaseStatus } from '../../api/status/types.js';
 import type { Session } from '../../database/engine/session.js';
+import type { ShardHealth } from '../../database/engine/shard.js';
 import { deliveringSince } from '../../database/streams/streams.js';
 import type { ObjectService, ServiceHost } from './service.js';
 import { ROOT } from './shard-map.js';
-import { identityOf, type ShardHealth, useShard } from './spread/engine.js';
+import { identityOf } from './spread/engine.js';
 import { decodeJson, encodeJson, NO_BYTES } from './spread/peers.js';
 import { gatherStatus, type KnownShards, type ObjectStatus, STATUS, STATUS_CALL } from './status-gather.js';
 import { sqliteBytes } from './stored-bytes.js';
@@ -34,7 +35,7 @@ export function statusFromObject(host: ServiceHost): Promise<DatabaseStatus> {
   });
 }
 
-const healthOf = (session: Session): ShardHealth | undefined => useShard(session, (engine) => engine.shardHealth());
+const healthOf = (session: Session): ShardHealth | undefined => session.use((engine) => engine.shardHealth());
 
 function knownShards(session: Session): KnownShards | undefined {
   const identity = identityOf(session);

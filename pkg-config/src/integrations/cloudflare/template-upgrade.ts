@@ -9,7 +9,7 @@ import type { SharedAlarm } from './alarm.js';
 import type { AlarmWaker, ContinuousWork } from './alarm-waker.js';
 import { type Dependency, dependencyOf, HeldRequests } from './held-requests.js';
 import { isServerError, type Schema } from './schema.js';
-import { identityOf, useShard } from './spread/engine.js';
+import { identityOf } from './spread/engine.js';
 
 /** The time between alarms, each of which does a slice of the backfill. */
 const SLICE_MS = 1_000;
@@ -133,4 +133,4 @@ export class TemplateUpgrade implements ContinuousWork {
 }
 
 const isReadable = (session: Session, table: string, index: string): boolean =>
-  useShard(session, (engine) => engine.isIndexReadable(table, index));
+  session.use((engine) => engine.isIndexReadable(table, index));

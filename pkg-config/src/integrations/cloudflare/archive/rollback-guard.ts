@@ -8,7 +8,6 @@ import { logKey } from '../../../database/archive/layout.js';
 import type { Session } from '../../../database/engine/session.js';
 import type { ServiceHost } from '../service.js';
 import { ROOT } from '../shard-map.js';
-import { useShard } from '../spread/engine.js';
 import { decodeJson, NO_BYTES, within } from '../spread/peers.js';
 import { poll } from './calls.js';
 
@@ -19,7 +18,7 @@ const ROOT_TIMEOUT_MS = 5_000;
 type RootProgress = { readonly incarnation: string; readonly log: number | undefined; readonly isStopped: boolean } | null;
 
 export function progressOf(session: Session, incarnation: string): RootProgress {
-  if (useShard(session, (engine) => engine.shardHealth())?.rollback !== null) return null;
+  if (session.use((engine) => engine.shardHealth())?.rollback !== null) return null;
   const shipper = session.persistence!.shipper!;
   return { incarnation, log: shipper.lastLog, isStopped: shipper.status().isStopped === true };
 }

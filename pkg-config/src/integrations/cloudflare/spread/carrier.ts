@@ -1,17 +1,19 @@
 // Does the I/O of one loaded shard: it sends the engine's messages, delivers their replies, and keeps its timer and its share of the alarm.
 import { type Deferred, deferred } from '../../../base/deferred.js';
 import { clearHostTimeout, hostMicrotask, hostTimeout } from '../../../base/host-timers.js';
+import type { Routing } from '../../../base/types/routing.js';
 import { copyOf, type EncodedResponse } from '../../../database/engine/backend.js';
 import { Pending } from '../../../database/engine/pending.js';
 import type { Session } from '../../../database/engine/session.js';
+import type { ShardIdentity, ShardMessage, ShardStatus } from '../../../database/engine/shard.js';
 import { NEVER } from '../../../database/jobs/job.js';
 import type { Settings } from '../../../database/options/options.js';
 import { type ValueTable, valueTableOf } from '../../../hosts/durable-object/value-table.js';
 import { RECOVERY_MS, type SharedAlarm } from '../alarm.js';
 import type { ServiceHost } from '../service.js';
-import { ROOT, type Routing } from '../shard-map.js';
+import { ROOT } from '../shard-map.js';
 import { beginOf } from './begin.js';
-import { identityOf, type ShardIdentity, type ShardMessage, type ShardStatus, useShard } from './engine.js';
+import { identityOf } from './engine.js';
 import { encodeJson, NO_BYTES, type Peers } from './peers.js';
 
 /** A deadline within this time gets a timer. The alarm covers later ones, so that the object can hibernate. */
@@ -69,10 +71,10 @@ export class Carrier {
   /** Undefined unless it is an active shard that is still loaded. */
   get routing(): Routing | undefined {
     const { session } = this;
-    const version = session.isOpen ? useShard(session, (engine) => engine.routingVersion()) : 0;
+    const version = session.isOpen ? session.use((engine) => engine.routingVersion()) : 0;
     if (version === 0) return undefined;
     if (version !== this.#routing?.version)
-      this.#routing = { version, routing: useShard(session, (engine) => engine.shardRouting()) };
+      this.#routing = { version, routing: session.use((engine) => engine.shardRouting()) };
     return this.#routing.routing;
   }
 
@@ -129,7 +131,7 @@ export class Carrier {
   }
 
   #readStatus(): void {
-    this.#status = useShard(this.session, (engine) => engine.shardStatus());
+    this.#status = this.session.use((engine) => engine.shardStatus());
   }
 
   #workSoon(): void {
@@ -157,9 +159,9 @@ export class Carrier {
   #work(): void {
     const { session } = this;
     if (this.#status.hasCompletions) session.tickInBackground();
-    const take = () => useShard(session, (engine) => engine.takeMessage());
+    const take = () => session.use((engine) => engine.takeMessage());
     for (let message = take(); message !== undefined; message = take()) void this.#carry(message);
-    const warning = useShard(session, (engine) => engine.takeWarning());
+    const warning = session.use((engine) => engine.takeWarning());
     if (warning !== undefined) console.warn(`snowglobe: ${warning}`);
     this.#readStatus();
     const { hasCompletions, deadline, isErased } = this.#status;
@@ -212,7 +214,7 @@ export class Carrier {
     const reply = await this.#send(message).catch((error) => this.#logFailure(error));
     this.#messagesInFlight -= 1;
     try {
-      useShard(session, (engine) => engine.deliverReply(message.id, reply));
+      session.use((engine) => engine.deliverReply(message.id, reply));
       session.tickInBackground();
     } catch (error) {
       if (session.isOpen) throw error;

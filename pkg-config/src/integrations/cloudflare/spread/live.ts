@@ -3,10 +3,10 @@
 // Only `fetch` can open a socket to an object, and the application may pass any request of a stranger to `fetch`. So the query travels by RPC,
 // the owner returns a random ticket, and the request carries nothing but that ticket.
 import { elapsedMs } from '../../../base/host-timers.js';
+import type { ShardIdentity } from '../../../database/engine/shard.js';
 import type { LiveRouter, Query } from '../live-sockets.js';
 import { runtime, type Socket } from '../platform.js';
 import type { Carrier } from './carrier.js';
-import { type ShardIdentity, useShard } from './engine.js';
 import { decodeJson, encodeJson, type Peers } from './peers.js';
 import type { ShardObject } from './spread.js';
 
@@ -65,7 +65,7 @@ export class LiveForwarder implements LiveRouter {
     if (carrier?.routing === undefined || operation === 'Scan') return undefined;
     const { session } = carrier;
     const length = session.writeRequest(bytes);
-    return useShard(session, (engine) => engine.locate(session.operationNumber(operation)!, length));
+    return session.use((engine) => engine.locate(session.operationNumber(operation)!, length));
   }
 
   /** `acceptLive()` is synchronous, so this object relays the messages. */

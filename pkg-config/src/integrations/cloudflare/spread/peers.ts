@@ -1,13 +1,13 @@
 // Calls between the objects of a spread database. They use the RPC method of clients, with operations that no client API can name.
 import { clearHostTimeout, elapsedMs, hostTimeout } from '../../../base/host-timers.js';
 import { errorOf } from '../../../base/serialized-error.js';
+import type { ShardIdentity } from '../../../database/engine/shard.js';
 import type { SharedAlarm } from '../alarm.js';
 import { withinDepth } from '../call-depth.js';
 import type { Namespace, ObjectId, Socket } from '../platform.js';
 import { GONE, parseResponse, requestFrame } from '../protocol.js';
 import { ROOT, shardName } from '../shard-map.js';
 import { NO_RETRIES } from '../stub-options.js';
-import type { ShardIdentity } from './engine.js';
 
 /** The shard for which a call is meant. */
 export interface Addressee {

@@ -3,10 +3,10 @@
 
 import { backoffMs } from '../../../base/backoff.js';
 import { delay } from '../../../base/host-timers.js';
+import type { ShardIdentity } from '../../../database/engine/shard.js';
 import { NEVER } from '../../../database/jobs/job.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
 import type { StreamTrigger } from '../stream-trigger.js';
-import type { ShardIdentity } from './engine.js';
 import { decodeJson, NO_BYTES, type Peers } from './peers.js';
 import type { ShardObject } from './spread.js';
 

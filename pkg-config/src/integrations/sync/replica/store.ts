@@ -5,7 +5,7 @@ import { deadlineTimer } from '../../../base/host-timers.js';
 import { Queue } from '../../../base/queue.js';
 import type { Operations } from '../../../database/client/operations.js';
 import type { Engine } from '../../../database/engine/engine.js';
-import type { OutboxHooks, ReplicaEngine } from '../../../database/engine/replica-hooks.js';
+import type { OutboxHooks } from '../../../database/engine/replica-hooks.js';
 import type { Session } from '../../../database/engine/session.js';
 import { keyOf } from '../keys.js';
 import type { Action, WireItem } from '../protocol.js';
@@ -68,8 +68,8 @@ export class ReplicaStore implements OutboxHooks {
     this.#use((engine) => engine.attachOutbox(this, this.outbox.state.takeChanges()));
   }
 
-  #use<Result>(call: (engine: ReplicaEngine) => Result): Result {
-    return this.session.use((engine) => call(engine as Engine & ReplicaEngine));
+  #use<Result>(call: (engine: Engine) => Result): Result {
+    return this.session.use(call);
   }
 
   admit(request: Uint8Array): string {
