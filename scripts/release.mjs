@@ -10,8 +10,6 @@ import { inRoot, pkg } from './lib/paths.mjs';
 import { run } from './lib/run.mjs';
 import { main, StepFailed, say } from './lib/terminal.mjs';
 import { npmCommand } from './setup/npm.mjs';
-import { usesReleaseToolchain } from './setup/wasm-target.mjs';
-import { ensureReleaseToolchain } from './toolchain.mjs';
 import { buildWheel } from './wheel.mjs';
 
 const assets = inRoot('target', 'release-assets');
@@ -67,11 +65,6 @@ if (import.meta.main) {
     const version = /^v(\d+\.\d+\.\d+)$/.exec(process.argv[2] ?? '')?.[1];
     if (version === undefined) throw new StepFailed('A tag is required.', 'run `npm run release -- vX.Y.Z`.');
     const notes = releaseNotes(version);
-    await ensureReleaseToolchain();
-    if (!usesReleaseToolchain()) {
-      const hint = 'use Linux with micromamba, WASM_TARGET_RUSTUP=0, and no wasm target for the compiler on PATH.';
-      throw new StepFailed('This toolchain would build other modules than the measured ones.', hint);
-    }
     await build(buildKind({}));
     await pack(version);
     writeFileSync(join(assets, 'notes.md'), `${notes}\n`);

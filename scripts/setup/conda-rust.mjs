@@ -1,4 +1,4 @@
-// The Rust project's own binaries as conda-forge packages them, unpacked into the cache. They compile faster than Debian's.
+// The Rust project's own binaries as conda-forge packages them, unpacked into the cache.
 
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, renameSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';

@@ -2,14 +2,12 @@
 //   the compiler on PATH, if it has the target's standard library;
 //   a compiler that is already in the cache;
 //   the compiler on PATH after `rustup target add` (not with WASM_TARGET_RUSTUP=0);
-//   conda-forge's compiler if micromamba is installed, or else Debian's, downloaded into the cache.
+//   conda-forge's compiler if micromamba is installed, downloaded into the cache.
 
 import { existsSync, readdirSync } from 'node:fs';
 import { ask, run } from '../lib/run.mjs';
 import { StepFailed, say } from '../lib/terminal.mjs';
-import { hasApt } from './apt.mjs';
 import { canDownloadCondaRust, ensureCondaRust, hasCondaRust } from './conda-rust.mjs';
-import { ensureDebianRust, hasDebianRust } from './debian-rust.mjs';
 import { compilerVersion, isTooOld, MINIMUM_VERSION, RUSTUP_HINT, TARGET } from './standard-library.mjs';
 
 const RUSTUP_TIMEOUT_MS = 300_000;
@@ -19,19 +17,8 @@ function compilerOnPathHasTarget() {
   return library !== undefined && existsSync(library) && readdirSync(library).some((name) => /^libstd-.*\.rlib$/.test(name));
 }
 
-/** Whether builds use the toolchain of CI and of releases, for which the size limits and the instruction budgets hold. */
+/** Whether builds use the toolchain of CI, for which the size limits and the instruction budgets hold. */
 export const usesReleaseToolchain = () => hasCondaRust(true) && !compilerOnPathHasTarget();
-
-/** Returns undefined if the source fails, so that the next one is tried. */
-async function attempt(source, setUp) {
-  try {
-    return await setUp();
-  } catch (error) {
-    if (!(error instanceof StepFailed)) throw error;
-    say(`  ${source} failed; trying another source`);
-    return undefined;
-  }
-}
 
 function checkCompilerOnPath() {
   const version = compilerVersion();
@@ -44,10 +31,17 @@ function checkCompilerOnPath() {
 
 const mayUseRustup = () => process.env.WASM_TARGET_RUSTUP !== '0' && ask('rustup', ['--version']) !== undefined;
 
+/** Returns whether it has succeeded. */
 async function addWithRustup() {
+  checkCompilerOnPath();
   const title = `rustup: add the target ${TARGET} (WASM_TARGET_RUSTUP=0 prevents this)`;
-  await run(title, 'rustup', ['target', 'add', TARGET], { log: 'rustup', timeout: RUSTUP_TIMEOUT_MS });
-  return compilerOnPathHasTarget() ? {} : undefined;
+  try {
+    await run(title, 'rustup', ['target', 'add', TARGET], { log: 'rustup', timeout: RUSTUP_TIMEOUT_MS });
+  } catch (error) {
+    if (!(error instanceof StepFailed)) throw error;
+    say('  rustup failed; trying another source');
+  }
+  return compilerOnPathHasTarget();
 }
 
 /** Makes the target available. Returns the environment variables that builds for it need. */
@@ -62,14 +56,7 @@ async function selectCompiler(isRelease) {
     return {};
   }
   if (hasCondaRust(isRelease)) return ensureCondaRust(isRelease);
-  if (hasDebianRust()) return ensureDebianRust();
-  let env;
-  if (mayUseRustup()) {
-    checkCompilerOnPath();
-    env = await attempt('rustup', addWithRustup);
-  }
-  if (canDownloadCondaRust()) env ??= await attempt('conda-forge', () => ensureCondaRust(isRelease));
-  if (env !== undefined) return env;
-  if (!hasApt()) throw new StepFailed(`No Rust compiler on this machine can build for ${TARGET}.`, RUSTUP_HINT);
-  return ensureDebianRust();
+  if (mayUseRustup() && (await addWithRustup())) return {};
+  if (canDownloadCondaRust()) return ensureCondaRust(isRelease);
+  throw new StepFailed(`No Rust compiler on this machine can build for ${TARGET}.`, `${RUSTUP_HINT} On Linux, micromamba also works.`);
 }
