@@ -58,5 +58,8 @@ async function selectCompiler(isRelease) {
   if (hasCondaRust(isRelease)) return ensureCondaRust(isRelease);
   if (mayUseRustup() && (await addWithRustup())) return {};
   if (canDownloadCondaRust()) return ensureCondaRust(isRelease);
-  throw new StepFailed(`No Rust compiler on this machine can build for ${TARGET}.`, `${RUSTUP_HINT} On Linux, micromamba also works.`);
+  throw new StepFailed(
+    `No Rust compiler on this machine can build for ${TARGET}.`,
+    `${RUSTUP_HINT} On Linux, micromamba also works.`,
+  );
 }

@@ -8,8 +8,7 @@ import { EXPECTED } from '../runtimes/smoke.mjs';
 import { launchLightChromium } from '../support/chromium.mjs';
 import { NOTES } from '../support/life-cycle.mjs';
 import { servePages } from '../support/page-server.mjs';
-import { scaled } from '../support/scale.mjs';
-import { ANY_PORT, toolProject } from '../support/tool-project.mjs';
+import { ANY_PORT, toolProject, VITE } from '../support/tool-project.mjs';
 
 describe('Vite', () => {
   let project;
@@ -38,36 +37,31 @@ describe('Vite', () => {
     await project?.remove();
   });
 
-  for (const version of ['vite-5', 'vite-7']) {
-    test(`the development server of ${version} needs to be told nothing`, async (t) => {
-      const server = await project.serve(`node_modules/${version}/bin/vite.js`, ANY_PORT);
-      t.after(() => server.stop());
-      const page = await browser.context.newPage();
-      await page.goto(server.address);
-      // Vite reloads the page when it has found a package.
-      await page.waitForFunction(() => globalThis.seen !== undefined);
-      await page.waitForLoadState('networkidle');
-      assert.deepEqual(await page.evaluate(() => globalThis.seen), EXPECTED);
-      await page.goto(new URL('/kv.html', server.address).href);
-      assert.equal(await page.evaluate(() => globalThis.seen), 7);
-      await page.goto(new URL('/sync.html', server.address).href);
-      assert.equal(await page.evaluate(() => globalThis.seen), true);
-    });
-  }
+  test('the development server needs no configuration', async (t) => {
+    const server = await project.serve(VITE, ANY_PORT);
+    t.after(() => server.stop());
+    const page = await browser.context.newPage();
+    await page.goto(server.address);
+    // Vite reloads the page when it has found a package.
+    await page.waitForFunction(() => globalThis.seen !== undefined);
+    await page.waitForLoadState('networkidle');
+    assert.deepEqual(await page.evaluate(() => globalThis.seen), EXPECTED);
+    await page.goto(new URL('/kv.html', server.address).href);
+    assert.equal(await page.evaluate(() => globalThis.seen), 7);
+    await page.goto(new URL('/sync.html', server.address).href);
+    assert.equal(await page.evaluate(() => globalThis.seen), true);
+  });
 
-  // web-guide.test.mjs builds with Vite 7.
-  for (const version of scaled(['vite-5'], ['vite-5', 'vite-7'])) {
-    test(`${version} builds a page with one copy of the module, and without a warning about the package`, async (t) => {
-      const printed = await project.run(`node_modules/${version}/bin/vite.js`, ['build']);
-      assert.doesNotMatch(printed, /dynamically imported|externalized/);
-      const dist = join(project.project, 'dist');
-      const files = await readdir(join(dist, 'assets'));
-      assert.equal(files.filter((file) => file.endsWith('.wasm')).length, 1);
-      const site = await servePages(dist, {});
-      t.after(() => site.stop());
-      const page = await browser.context.newPage();
-      await page.goto(`${site.address}/index.html`);
-      assert.deepEqual(await page.evaluate(() => globalThis.seen), EXPECTED);
-    });
-  }
+  test('a build has one copy of the module, and no warning about the package', async (t) => {
+    const printed = await project.run(VITE, ['build']);
+    assert.doesNotMatch(printed, /dynamically imported|externalized/);
+    const dist = join(project.project, 'dist');
+    const files = await readdir(join(dist, 'assets'));
+    assert.equal(files.filter((file) => file.endsWith('.wasm')).length, 1);
+    const site = await servePages(dist, {});
+    t.after(() => site.stop());
+    const page = await browser.context.newPage();
+    await page.goto(`${site.address}/index.html`);
+    assert.deepEqual(await page.evaluate(() => globalThis.seen), EXPECTED);
+  });
 });

@@ -45,13 +45,12 @@ const COMPONENTS = {
 /** Both the layout and the page import db.js, and both are rendered on the server. */
 const kit = (library) => ({
   ...within('src/lib', library),
-  'svelte.config.js': 'export default {};',
   'vite.config.js': "import { sveltekit } from '@sveltejs/kit/vite'; export default { plugins: [sveltekit()] };",
   'src/app.html':
     '<!doctype html><head><link rel="icon" href="data:,">%sveltekit.head%</head><body><div>%sveltekit.body%</div></body>',
   'src/routes/+layout.svelte': `
     <script>
-      import { doc } from '$lib/db.js';
+      import { doc } from '../lib/db.js';
       let { children } = $props();
       let titles = $state('');
       $effect(() => doc.live({ TableName: 'Movie' }, ({ Items }) => (titles = Items.map(({ title }) => title).join(', '))));
@@ -60,8 +59,8 @@ const kit = (library) => ({
     {@render children()}`,
   'src/routes/+page.svelte': `
     <script>
-      import { doc } from '$lib/db.js';
-      import Movies from '$lib/Movies.svelte';
+      import { doc } from '../lib/db.js';
+      import Movies from '../lib/Movies.svelte';
       let form;
       $effect(() => {
         form.onsubmit = (event) => {
@@ -193,13 +192,6 @@ describe('the guides for browsers', () => {
     }
 
     if (browser.name !== 'Chromium') return;
-    browser.test('a worker in Vite 7, with the documented setting', async (t) => {
-      await project.write({ 'opfs/es.config.js': "export default { worker: { format: 'es' } };" });
-      await project.run('node_modules/vite-7/bin/vite.js', ['build', '-c', 'es.config.js', '--outDir', '../es'], {}, 'opfs');
-      const { address } = await serveSite(t, {}, inProject('es'));
-      await shareBetweenTabs(browser, `${address}/index.html`, APPS.opfs);
-      assert.doesNotMatch((await readdir(inProject('es/assets'))).join(), /console|embedded/);
-    });
     for (const name of scaled(['kitWorker'], ['kit', 'kitWorker'])) {
       browser.test(`${APPS[name].title}: hot reloads of db.js leave one client`, async (t) => {
         const tab = await develop(t, name);

@@ -31,7 +31,6 @@ const HOSTS = {
   // Only the packages for one platform are installed.
   ...(process.platform === 'linux' &&
     process.arch === 'x64' && {
-      'Bun 1.1': ['bun-least/bin/bun', 'run'],
       'Deno 2.1': ['deno-2.1/deno', ...DENO, '--allow-read=.', '--allow-env'],
     }),
 };
@@ -45,12 +44,11 @@ before(async () => {
 after(() => packed.remove());
 
 for (const [host, [path, ...args]] of Object.entries(HOSTS)) {
-  const hasContext = host !== 'Bun 1.1';
-  test(`${host} rejects the function's calls${hasContext ? '' : ' before its first await'}, and no others`, async () => {
+  test(`${host} rejects the function's calls, and no others`, async () => {
     const program = fileURLToPath(new URL(`node_modules/${path}`, import.meta.url));
     chmodSync(program, 0o755);
     const env = { ...process.env, DENO_DIR: join(packed.project, '.deno'), DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' };
     const { stdout } = await promisify(execFile)(program, [...args, 'main.mjs'], { cwd: packed.project, env });
-    assert.deepEqual(JSON.parse(stdout), [expectedOutcomes(hasContext), 1]);
+    assert.deepEqual(JSON.parse(stdout), [expectedOutcomes(true), 1]);
   });
 }

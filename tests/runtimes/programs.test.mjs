@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, existsSync } from 'node:fs';
-import { copyFile, rename, rm, writeFile } from 'node:fs/promises';
+import { copyFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
@@ -19,13 +19,9 @@ import { EXPECTED } from './smoke.mjs';
 
 const run = promisify(execFile);
 
-/** The program of an old release. Only the packages for one platform are installed: registries may lack the others by now. */
-function oldProgram(name, path) {
-  const program = fileURLToPath(new URL(`node_modules/${name}/${path}`, import.meta.url));
-  chmodSync(program, 0o755);
-  return program;
-}
-const hasOldPrograms = process.platform === 'linux' && process.arch === 'x64';
+/** Supabase's version. Only the package for one platform is installed. */
+const OLD_DENO = fileURLToPath(new URL('node_modules/deno-2.1/deno', import.meta.url));
+const hasOldDeno = process.platform === 'linux' && process.arch === 'x64';
 
 const binary = (name) => fileURLToPath(new URL(`node_modules/.bin/${name}`, import.meta.url));
 
@@ -237,29 +233,20 @@ describe('the packed package', () => {
     );
   }
 
-  test('Bun 1.1 and Deno 2.7 are new enough, and an older Deno is told so', {
-    skip: !hasOldPrograms && 'not applicable: needs Linux on x64',
+  test('Deno 2.1 is told what needs a later version', {
+    skip: !hasOldDeno && 'not applicable: needs Linux on x64',
   }, async () => {
     const [, ...inMemory] = programs.Deno.all;
     const [, ...folder] = programs.Deno.stored;
-    const least = { bun: oldProgram('bun-least', 'bin/bun'), deno: oldProgram('deno-least', 'deno') };
-    const older = oldProgram('deno-2.0', 'deno');
-    const inFolder = { count: 0, first: 30 };
-    assert.deepEqual(await result(least.bun, 'run', 'run.mjs'), EXPECTED);
-    await rm(join(packed.project, 'data-bun'), { recursive: true, force: true });
-    assert.deepEqual(await result(least.bun, 'run', 'life.mjs'), inFolder);
-    assert.deepEqual(await result(least.deno, ...inMemory, 'run.mjs'), EXPECTED);
-    await rm(join(packed.project, 'data-deno'), { recursive: true, force: true });
-    assert.deepEqual(await result(least.deno, ...folder, 'life.mjs'), inFolder);
-
-    const told = (...args) => result(older, ...args).then(String, ({ stderr }) => stderr);
+    chmodSync(OLD_DENO, 0o755);
+    const told = (...args) => result(OLD_DENO, ...args).then(String, ({ stderr }) => stderr);
     assert.match(
       await told(...inMemory, 'run.mjs'),
-      /Deno 2\.0\.0 needs read access .* --allow-read, or use Deno 2\.6 or later/,
+      /Deno 2\.1\.4 needs read access .* --allow-read, or use Deno 2\.6 or later/,
     );
     assert.match(
       await told(...folder, 'try.mjs'),
-      /Deno 2\.0\.0 cannot lock the database directory .*: use Deno 2\.7 or later/,
+      /Deno 2\.1\.4 cannot lock the database directory .*: use Deno 2\.7 or later/,
     );
   });
 

@@ -12,7 +12,6 @@ import { packageRoot, tuningFlags } from './package.mjs';
 import { packedProject } from './packed.mjs';
 
 const run = promisify(execFile);
-const tools = fileURLToPath(new URL('../packaging/node_modules', import.meta.url));
 
 export const VITE = 'node_modules/vite/bin/vite.js';
 export const ANY_PORT = ['--host', '127.0.0.1', '--port', '0'];
@@ -28,8 +27,9 @@ function environment() {
   return env;
 }
 
-/** The project, as `packedProject` makes it, with the tools beside the package. */
-export async function toolProject() {
+/** The project, as `packedProject` makes it, with the tools that this folder of `tests` installs. */
+export async function toolProject(folder = 'packaging') {
+  const tools = fileURLToPath(new URL(`../${folder}/node_modules`, import.meta.url));
   const packed = await packedProject();
   const { project, installed } = packed;
   for (const name of await readdir(tools)) {

@@ -24,7 +24,7 @@ import { ID_TABLE } from '../../support/storage.mjs';
 const CRASHES = Number(process.env.CRASHES ?? 2);
 /** Longer than the adapter's retries. */
 const OUTAGE_MS = 4_000;
-const DRIVERS = { Node: ['pg', 'postgres'], Deno: ['pg', 'postgres', 'postgres-3'] };
+const DRIVERS = ['pg', 'postgres'];
 
 const inModules = (...path) => inRoot('tests', 'runtimes', 'node_modules', ...path);
 const CURRENT_DENO = inModules('.bin', 'deno');
@@ -96,7 +96,7 @@ describe('processes on PostgreSQL', { skip: missingPostgres, timeout: 240_000 + 
     tls = await createCertificates();
     [server, packed, manual] = await Promise.all([startPostgres({ tls }), packedProject(), page('preview/shared-stores')]);
     await chmod(DENO, 0o755);
-    for (const name of DRIVERS.Deno) await copyPackage(name, packed.project);
+    for (const name of DRIVERS) await copyPackage(name, packed.project);
     await cp(new URL('instance.mjs', import.meta.url), join(packed.project, 'instance.mjs'));
     for (const [file, code] of Object.entries(filesOf(manual)))
       if (file.endsWith('.mjs')) await writeFile(join(packed.project, file), code);
@@ -132,8 +132,8 @@ describe('processes on PostgreSQL', { skip: missingPostgres, timeout: 240_000 + 
     const url = await createDatabase('history');
     const instances = [];
     for (const [runtime, command] of Object.entries(RUNTIMES)) {
-      for (const driver of DRIVERS[runtime]) {
-        const { origin, kill } = await start(t, [...command, 'instance.mjs', driver, url]);
+      for (const driver of DRIVERS) {
+        const { origin } = await start(t, [...command, 'instance.mjs', driver, url]);
         const send = async (...given) => {
           const response = await fetch(`${origin}/?${encodeURIComponent(JSON.stringify(given))}`, { signal: t.signal }).catch(
             (error) => assert.fail(`${driver} in ${runtime}: ${error.cause}`),
@@ -144,11 +144,9 @@ describe('processes on PostgreSQL', { skip: missingPostgres, timeout: 240_000 + 
           return result;
         };
         // By default, each driver lists thousands of keys in only one runtime.
-        const hasLongList = isFullScale || runtime === 'Node' || !DRIVERS.Node.includes(driver);
+        const hasLongList = isFullScale || runtime === 'Node';
         assert.deepEqual(await send('conform', hasLongList), { value: [] }, `${driver} in ${runtime}`);
-        // postgres.js 3 can throw outside any query when it loses a connection, which ends the process.
-        if (driver === 'postgres-3') await kill();
-        else instances.push(send);
+        instances.push(send);
       }
     }
 

@@ -1,6 +1,5 @@
 import pg from 'pg';
 import postgres from 'postgres';
-import postgres3 from 'postgres-3';
 import { PostgresStorage, type StorageAdapter } from 'snowglobe';
 
 export const storages: StorageAdapter[] = [
@@ -8,7 +7,7 @@ export const storages: StorageAdapter[] = [
   new PostgresStorage(new pg.Client(), { schema: process.env.SCHEMA }),
   new PostgresStorage(await new pg.Pool().connect()),
   new PostgresStorage(postgres({ prepare: false })),
-  new PostgresStorage(postgres3({ types: { bigint: postgres3.BigInt } })),
+  new PostgresStorage(postgres({ types: { bigint: postgres.BigInt } })),
   new PostgresStorage({ query: (text, values) => new pg.Pool().query(text, values) }),
   // @ts-expect-error A URL is not a client.
   new PostgresStorage('postgres://127.0.0.1/shop'),
