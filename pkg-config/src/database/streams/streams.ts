@@ -93,9 +93,8 @@ export interface SubscribeOptions extends DeliverySettings<StreamEventRecord> {
    * delivered. A new subscription is owed no record that has already expired. It is retried until it succeeds, and one loss can cause
    * several calls.
    *
-   * Stored state cannot decide two cases. A stream is removed 24 hours after it was disabled or its table deleted, and its unread records
-   * may cause no call unless the table has a new stream by then. And if 0.6.0 or an earlier release has left no position in a shard, a call
-   * for its records from before the update can be missing or needless. A rollback to such a release can also cause a needless call.
+   * A stream is removed 24 hours after it was disabled or its table deleted, and its unread records
+   * may cause no call unless the table has a new stream by then.
    */
   onGap?: (gap: { TableName: string }) => unknown;
 }

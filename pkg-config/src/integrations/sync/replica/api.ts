@@ -39,8 +39,6 @@ export interface PartitionOptions {
    * | The server invalidates the cursor, as after a restore | An unfinished load starts over, so its items disappear until they arrive again. A loaded partition is replaced in one step. |
    * | Another `subscribe()` | The options of the first one stay, also if it had no order. |
    * | A full storage | The loaded part stays, and the partition has an error. Unsubscribing frees its space. |
-   * | A server of 0.5.0 or earlier | The rest appears in one step, and a descending load starts over. |
-   * | A client of 0.5.0 or earlier opens the replica | It completes the load, but reports `loaded` too early. So raise `version` when you adopt this option. |
    */
   loadOrder?: 'ascending' | 'descending' | undefined;
 }
