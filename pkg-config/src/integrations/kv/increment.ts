@@ -1,4 +1,4 @@
-// `increment()`. Concurrent increments of a key apply in call order, and still share commits: see docs/internals/ownership.md.
+// `increment()`. Concurrent increments of a key apply in call order, and still share commits: see docs/internals/key-value.md.
 import { counterExpiry, countOf, overflowError } from './counter.js';
 import { type AdditionTarget, type Amount, addition, hasRegularExpiry, subtraction } from './expressions.js';
 import { entryOf, expiryAfter, type ItemKey, isCount, liveEntry, newVersion, valueAttribute } from './items.js';

@@ -1,4 +1,4 @@
-// Starts the calls on each key in call order. See docs/internals/ownership.md.
+// Starts the calls on each key in call order. See docs/internals/key-value.md.
 import { type Deferred, deferred } from '../../base/deferred.js';
 import { isWorkerd } from '../../base/workerd.js';
 import { Turn } from './turn.js';

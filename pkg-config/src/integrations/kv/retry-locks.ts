@@ -1,4 +1,4 @@
-// Lets a store's retries on a common key take turns. The locks are advisory: see "Transactions" in docs/internals/ownership.md.
+// Lets a store's retries on a common key take turns. The locks are advisory: see "Transactions" in docs/internals/key-value.md.
 import { deferred } from '../../base/deferred.js';
 import { clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
 import { callQueues } from './call-queues.js';

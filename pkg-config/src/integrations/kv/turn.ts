@@ -1,4 +1,4 @@
-// Detects the calls whose responses a Durable Object's critical section holds back. See "Critical sections" in docs/internals/ownership.md.
+// Detects the calls whose responses a Durable Object's critical section holds back. See "Critical sections" in docs/internals/key-value.md.
 
 declare const IdentityTransformStream: new () => TransformStream;
 
