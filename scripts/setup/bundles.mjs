@@ -18,6 +18,8 @@ const FULL = {
 };
 const CORE = named(['node', 'workerd', 'deno'], (name) => `entries/core/${name}.js`);
 const CORE_PAGE = { 'entries/browser': 'entries/core/browser.js', page: 'entries/core/page.js' };
+/** A page's store uses core or another thread, so it shares no chunk with the full package. */
+const KV_PAGE = { 'entries/kv-browser': 'entries/kv-browser.js', 'entries/kv-client-browser': 'entries/kv-client.js' };
 
 const TESTING = '../tools/testing/testing.js';
 /** Files that the graphs import, but do not contain. */
@@ -30,9 +32,8 @@ const STANDALONE = {
   react: ['integrations/react/react.js'],
   // Its top-level await would make Rolldown add a file for each `import()` of a graph.
   'entries/testing': ['entries/testing.js', { paths: { [TESTING]: '../testing.js' } }],
-  // Pages may load the next three without a bundler or an import map.
+  // Pages may load the next two without a bundler or an import map.
   live: ['database/live/live.js', { minify: true }],
-  'entries/kv-browser': ['entries/kv-browser.js', { paths: { 'snowglobe/core': '../core/entries/browser.js' } }],
   'sync-browser': ['integrations/sync/replica/open.js', { paths: { 'snowglobe/core': './core/entries/browser.js' } }],
   sync: ['integrations/sync/replica/open.js'],
   'sync-server': ['entries/sync-server.js'],
@@ -152,6 +153,14 @@ export async function bundle(dist) {
     asCore(graph(CORE, core, { codeSplitting: inChunks() })),
     asCore(graph(CORE_PAGE, core, { chunkFileNames: 'page-[name].js' }), { isPageBuild: true }),
     asCore(graph({ connect: 'entries/connect.js' }, dist), { isPageBuild: true, hasEngine: false }),
+    {
+      ...graph(KV_PAGE, dist, {
+        paths: { 'snowglobe/core': '../core/entries/browser.js' },
+        chunkFileNames: 'chunks/kv-page-[hash].js',
+      }),
+      // It needs few of the globals that its imports capture.
+      treeshake: { propertyReadSideEffects: false },
+    },
     ...Object.entries(STANDALONE).map(([name, [source, output]]) => graph({ [name]: source }, dist, output)),
   ]);
 }
