@@ -70,7 +70,7 @@ test('a backup is made, restored into a new table, and deleted by the keyboard',
   const name = page.getByLabel('Backup name');
   await name.fill('a b');
   await name.press('Enter');
-  await page.getByRole('alert').filter({ hasText: "Value 'a b' at 'backupName' failed to satisfy constraint" }).waitFor();
+  await page.getByRole('alert').filter({ hasText: 'Enter 3 to 255 characters' }).waitFor();
   // The name of the next one can be written before the answer is there.
   const late = await hold(page, asks('CreateBackup'));
   await name.fill('before-import');
