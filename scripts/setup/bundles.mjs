@@ -49,7 +49,7 @@ const STANDALONE = {
 const CHUNKS = {
   index: ['index.js', 'entries/core/index.js'],
   kv: ['integrations/kv/kv.js'],
-  'cloudflare-client': ['integrations/cloudflare/client.js'],
+  'cloudflare-client': ['integrations/cloudflare/client/client.js'],
   owner: ['deployments/owner.js', 'deployments/directory.js'],
   encryption: ['database/storage/encryption/encrypted-storage.js'],
   election: ['hosts/election/participant.js', 'hosts/remote/connection.js'],

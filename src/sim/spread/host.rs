@@ -1,4 +1,4 @@
-//! Stands in for the Durable Objects of `pkg-config/src/integrations/cloudflare/spread`: it loads, drives, stores, crashes and erases shards.
+//! Stands in for the Durable Objects of `pkg-config/src/integrations/cloudflare/object/spread`: it loads, drives, stores, crashes and erases shards.
 
 use super::network::{Call, CallId, Caller, Event, Incarnation, LOST, Network, Reply, Wake};
 use super::{Injection, Profile, RESTART_POINT, Scenario};

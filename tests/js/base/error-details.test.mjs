@@ -6,7 +6,7 @@ import { readJson } from '../../released/values.mjs';
 import { load } from '../support/compiled.mjs';
 
 const { deserializeError, failureOf } = await load('base/serialized-error.js');
-const { ObjectChannel } = await load('integrations/cloudflare/channel.js');
+const { ObjectChannel } = await load('integrations/cloudflare/client/channel.js');
 const { causes, hint, misconfigured } = readJson('error-details');
 const received = (failure) => deserializeError(failure, (httpStatusCode) => ({ httpStatusCode }));
 

@@ -7,7 +7,7 @@ import { load } from '../support/compiled.mjs';
 const { failureCodeOf } = await load('base/failure-code.js');
 const { deserializeError, failureOf } = await load('base/serialized-error.js');
 const { isOutOfSpace } = await load('integrations/sync/protocol.js');
-const { ObjectChannel } = await load('integrations/cloudflare/channel.js');
+const { ObjectChannel } = await load('integrations/cloudflare/client/channel.js');
 const { failureFrame } = await load('integrations/cloudflare/protocol.js');
 
 const EARLIER_MESSAGES = {

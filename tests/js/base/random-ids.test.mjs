@@ -13,8 +13,8 @@ const { commitProbeKey, probeKey, randomId } = await load('database/shared-log/k
 const { Ballots } = await load('database/storage/encryption/ballots.js');
 const { newToken } = await load('hosts/directory/folder-lock.js');
 const { proveAccess } = await load('hosts/followers/handshake.js');
-const { LiveForwarder } = await load('integrations/cloudflare/spread/live.js');
-const { checkSpread } = await load('integrations/cloudflare/spread/options.js');
+const { LiveForwarder } = await load('integrations/cloudflare/object/spread/live.js');
+const { checkSpread } = await load('integrations/cloudflare/object/spread/options.js');
 
 const query = new TextEncoder().encode(JSON.stringify({ operation: 'Query', bytes: [] }));
 const env = { SHOP: { get() {}, idFromName() {}, idFromString: String } };

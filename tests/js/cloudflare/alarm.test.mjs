@@ -131,7 +131,7 @@ test('a database that cannot be loaded is retried with backoff, and its work is 
 });
 
 test('an object without work runs again if its count of failed runs could not be deleted', async (t) => {
-  const { SharedAlarm } = await load('integrations/cloudflare/alarm.js');
+  const { SharedAlarm } = await load('integrations/cloudflare/object/alarm.js');
   const [values, alarms] = [new Map([['snowglobe/alarm-failures', 1]]), []];
   const storage = {
     get: async (key) => values.get(key),

@@ -11,9 +11,9 @@ import { range, SPLIT_BYTES, TableName } from './spread-support.mjs';
 
 const { openBucket } = await load('deployments/archive/bucket.js');
 const { prune } = await load('database/archive/retention.js');
-const { Slices } = await load('integrations/cloudflare/archive/slices.js');
-const { progressOf } = await load('integrations/cloudflare/archive/rollback-guard.js');
-const { polled } = await load('integrations/cloudflare/archive/calls.js');
+const { Slices } = await load('integrations/cloudflare/object/archive/slices.js');
+const { progressOf } = await load('integrations/cloudflare/object/archive/rollback-guard.js');
+const { polled } = await load('integrations/cloudflare/object/archive/calls.js');
 
 const RESTART = JSON.parse(readFileSync(new URL('../../released/archive-restart.json', import.meta.url)));
 

@@ -10,7 +10,7 @@ import { Instance } from './simulated-instance.mjs';
 import { time } from './simulated-object.mjs';
 import { range, Shop, TableName } from './spread-support.mjs';
 
-const { StreamTrigger } = await load('integrations/cloudflare/stream-trigger.js');
+const { StreamTrigger } = await load('integrations/cloudflare/object/stream-trigger.js');
 
 const HOUR_MS = 3_600_000;
 const IDS = range(0, 150);

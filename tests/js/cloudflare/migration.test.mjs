@@ -29,7 +29,7 @@ import { INDEXED, PLAIN, range, Shop, SPLIT_BYTES, TableName } from './spread-su
 const NOT_ATOMIC = { options: { atomicUpgrade: false } };
 
 const { registry } = await load('hosts/durable-object/registry.js');
-const { upgradeGates } = await load('integrations/cloudflare/critical-sections.js');
+const { upgradeGates } = await load('integrations/cloudflare/object/critical-sections.js');
 
 beforeEach((t) => {
   for (const level of ['error', 'warn']) t.mock.method(console, level, () => {});

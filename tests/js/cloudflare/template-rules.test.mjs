@@ -9,7 +9,7 @@ import { SimulatedBucket } from './archive-support.mjs';
 import { SimulatedNamespace } from './simulated-namespace.mjs';
 import { time } from './simulated-object.mjs';
 
-const { digestOf } = await load('integrations/cloudflare/schema.js');
+const { digestOf } = await load('integrations/cloudflare/object/schema.js');
 const { templateKey } = await load('database/storage/keys.js');
 
 class ObjectHost {

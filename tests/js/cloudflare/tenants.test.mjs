@@ -6,7 +6,7 @@ import { load } from '../support/compiled.mjs';
 import { ArchivedShop, SimulatedBucket } from './archive-support.mjs';
 import { range, SPLIT_BYTES } from './spread-support.mjs';
 
-const { listTenants } = await load('integrations/cloudflare/archive/tenants.js');
+const { listTenants } = await load('integrations/cloudflare/object/archive/tenants.js');
 
 console.warn = console.error = () => {};
 

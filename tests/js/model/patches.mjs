@@ -83,7 +83,7 @@ const APPEND_PACE = ['this.#credit < CREDIT.blocking', 'turned - returned > IDLE
 
 /** A miss of this cache takes more microtasks, so each seed begins with an empty one. */
 const DIGESTS = {
-  file: 'integrations/cloudflare/schema.js',
+  file: 'integrations/cloudflare/object/schema.js',
   find: 'digests = new Map()',
   replace: 'digests = modelSwitches.digests',
 };

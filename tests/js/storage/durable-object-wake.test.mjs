@@ -7,7 +7,7 @@ import { ID_TABLE, isRoot } from '../../support/storage.mjs';
 import { load } from '../support/compiled.mjs';
 
 const { DurableObjectStorage, Snowglobe } = await load('entries/node.js');
-const { ObjectHost } = await load('integrations/cloudflare/host.js');
+const { ObjectHost } = await load('integrations/cloudflare/object/host.js');
 const { TableName } = ID_TABLE;
 
 /** A `ctx.storage` over `data` that records the journal values that it returns. */

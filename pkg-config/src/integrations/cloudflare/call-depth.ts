@@ -1,6 +1,5 @@
 // Calls nest 16 deep, and Cloudflare charges an object's outgoing call to its newest incoming request. So objects that call each other gain
 // depth without recursion. A call beyond the limit is not sent, and an alarm starts a new chain.
-import type { SharedAlarm } from './alarm.js';
 
 /** The error has no code. */
 export const isTooDeep = (error: unknown): boolean =>
@@ -8,7 +7,7 @@ export const isTooDeep = (error: unknown): boolean =>
 
 /** Repeats `call` from the alarm for as long as it exceeds the depth limit and `mayRetry` returns true. */
 export async function withinDepth<Result>(
-  alarm: SharedAlarm,
+  alarm: { nextRun(): Promise<unknown> },
   call: () => Result | Promise<Result>,
   mayRetry: (retries: number) => boolean,
 ): Promise<Result> {

@@ -2,17 +2,17 @@
 
 export default {
   'an alarm is stored with each stream record': {
-    file: 'integrations/cloudflare/stream-trigger.js',
+    file: 'integrations/cloudflare/object/stream-trigger.js',
     find: 'this.#alarm.require(Date.now() + RECOVERY_MS);',
     replace: 'if (!CANARY) $&',
   },
   'an alarm run sets the alarm for the next expiry': {
-    file: 'integrations/cloudflare/maintenance.js',
+    file: 'integrations/cloudflare/object/maintenance.js',
     find: 'return Math.min(Math.max(this.#deadline, this.#notBefore),',
     replace: 'if (CANARY) return NEVER; $&',
   },
   'onAlarm() is retried after it has failed': {
-    file: 'integrations/cloudflare/alarm.js',
+    file: 'integrations/cloudflare/object/alarm.js',
     find: 'await this.#store(next);',
     replace: 'await this.#store(CANARY ? undefined : next);',
     with: ['alarms'],
@@ -24,13 +24,13 @@ export default {
     with: ['rollbacks'],
   },
   'onStream() gets only committed records': {
-    file: 'integrations/cloudflare/stream-trigger.js',
+    file: 'integrations/cloudflare/object/stream-trigger.js',
     find: '(await outsideTransactions(this.#storage, isCommitted))',
     replace: 'CANARY || $&',
     with: ['rollbacks'],
   },
   'connect() does not retry a write without a token': {
-    file: 'integrations/cloudflare/channel.js',
+    file: 'integrations/cloudflare/client/channel.js',
     find: "isRead(operation, request) ? 'read' : 'none'",
     replace: "CANARY ? 'read' : $&",
     with: ['lostMessages'],
@@ -54,7 +54,7 @@ export default {
     with: ['keptEngines'],
   },
   'the alarm wakes a job that is due': {
-    file: 'integrations/cloudflare/alarm-waker.js',
+    file: 'integrations/cloudflare/object/alarm-waker.js',
     find: 'waitMs === NEVER ?',
     replace: '(CANARY && kind.slackMs) || $&',
     with: ['longSleeps'],

@@ -2,13 +2,13 @@
 
 export default {
   'a message leaves only when the state that it shows is stored': {
-    file: 'integrations/cloudflare/spread/carrier.js',
+    file: 'integrations/cloudflare/object/spread/carrier.js',
     find: "await session.whenStored('write');",
     replace: 'if (!CANARY) $&',
     with: ['startsSplit', 'resets', 'outages', 'fatalOutages', 'transactions'],
   },
   "a child's handler waits for its parent's": {
-    file: 'integrations/cloudflare/spread/spread.js',
+    file: 'integrations/cloudflare/object/spread/spread.js',
     find: 'this.#handover?.mayChildrenStart() ?? true',
     replace: 'CANARY || ($&)',
     with: ['slowHandlers'],
