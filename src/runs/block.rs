@@ -25,6 +25,8 @@ pub fn write_entry(entry: &Entry<'_>, previous: &[u8], out: &mut Encoder) {
     out.bytes(entry.key.get(shared..).unwrap_or_default());
     out.uint(entry.value.map_or(0, |_| HAS_VALUE) | entry.replaced.map_or(0, |_| REPLACES));
     if let Some(value) = entry.value {
+        // With room for the three numbers, so that the last does not double the buffer of a large value.
+        out.0.reserve(value.bytes.len() + 15);
         out.uint(value.size.into());
         out.bytes(value.bytes);
     }

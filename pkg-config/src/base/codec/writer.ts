@@ -24,6 +24,8 @@ const firstCapacity = 16 * 1024;
 const namesMax = 1024;
 /** From here on a call copies bytes faster than a loop. */
 const loopBytesMax = 24;
+/** A longer text is encoded before room is made for it. Its worst case would triple the area, and wasm memory never shrinks. */
+const guessedLengthMax = 512 * 1024;
 const utf8 = new TextEncoder();
 
 export class FlatWriter {
@@ -78,7 +80,9 @@ export class FlatWriter {
   /** Rare paths are separate methods, so that the frequent ones stay small enough to be inlined. */
   private grow(count: number): void {
     const written = this.bytes.slice(this.base, this.at);
-    this.take(Math.max((this.limit - this.base) * 2, written.length + count));
+    // The margin keeps the attributes after a large value from doubling the area.
+    const margin = count > guessedLengthMax ? firstCapacity : 0;
+    this.take(Math.max((this.limit - this.base) * 2, written.length + count + margin));
     this.bytes = this.window.current();
     this.view = this.window.view;
     this.bytes.set(written, this.base);
@@ -148,6 +152,10 @@ export class FlatWriter {
   /** A length and the text as UTF-8: a name, a set's member. */
   text(text: string): void {
     const length = text.length;
+    if (length > guessedLengthMax) {
+      this.encodedText(text);
+      return;
+    }
     this.reserve(length * 3 + 5);
     if (length <= loopLengthMax) {
       const bytes = this.bytes;
@@ -178,6 +186,12 @@ export class FlatWriter {
     if (size !== guess) this.bytes.copyWithin(this.at + size, start, start + written);
     this.varint(written);
     this.at += written;
+  }
+
+  private encodedText(text: string): void {
+    const bytes = utf8.encode(text);
+    if (bytes.length !== text.length) refuseHalfPairs(text);
+    this.blob(bytes);
   }
 
   /** A length and the bytes. */

@@ -132,7 +132,8 @@ export class Responder {
     const { reader } = execution;
     const isForwarded = execution.isForwarded === true;
     const mayRetry = execution.mayRetry && !isWrite && !isForwarded;
-    if (mayRetry) execution.bytes ??= session.copyRequest(execution.length);
+    // A large write must not keep its request beside the copies of its commit.
+    execution.bytes = mayRetry ? (execution.bytes ?? session.copyRequest(execution.length)) : undefined;
     const unconfirmed = (cause: unknown): Result | Pending<Result> => {
       const isInDoubt = isWrite || isForwarded || execution.isReplay;
       const giveUp = (failure = isInDoubt ? this.#notStored(cause) : session.unavailable(cause)): Result => {
