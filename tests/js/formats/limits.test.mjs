@@ -33,7 +33,7 @@ test('a value that cannot be an item is rejected before it is parsed', async () 
   const list = `[${'1,'.repeat(600_000)}1]`;
   const size = /^line 2: (x: )?the value exceeds the item size limit of 400 KB/;
   await assert.rejects(readAll(`\n{"id":"a","x":${list}}`, table), { message: size });
-  await assert.rejects(readAll(`id,x\na,"${'\r\n'.repeat(1_100_000)}"`, table), { message: size });
+  await assert.rejects(readAll(`id,x\na,"${'\r\n'.repeat(4_200_000)}"`, table), { message: size });
   await assert.rejects(readAll(`id,x\na,"${list}"`, table), { message: size });
   await assert.rejects(readAll(`id,x\na,${'['.repeat(10_000)}${']'.repeat(10_000)}`, table), {
     message: /^line 2: x: .* nested/,

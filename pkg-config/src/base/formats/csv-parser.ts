@@ -193,7 +193,7 @@ export class CsvParser {
   private unescape(content: string): string {
     const { quote } = this.dialect;
     // No item needs this many, and replacing them would take seconds.
-    if (content.length > 2 ** 20 && (countCharacter(content, '\r') > 2 ** 20 || countCharacter(content, quote) > 2 ** 22))
+    if (content.length > 2 ** 22 && (countCharacter(content, '\r') > 2 ** 22 || countCharacter(content, quote) > 2 ** 23))
       throw new FileError(this.line, VALUE_TOO_LARGE);
     let cell = content;
     // A backslash before any other character escapes nothing, and is part of the value.

@@ -25,8 +25,10 @@ export interface IonValue {
 
 /** Far above the 32 levels of an item. */
 const DEPTH_MAX = 100;
-/** What each nested value and each escape sequence adds to the length of a record, for the memory that it takes. */
+/** What each nested value adds to the length of a record, for the memory that it takes. */
 const VALUE_CHARACTERS = 32;
+/** The parts of a string are joined in groups, because a large entry of a key-value store can have millions of escapes. */
+const PARTS_MAX = 4_096;
 
 /** Whitespace, or one comment. */
 export const TRIVIA = /[ \t\n\r\v\f]+|\/\/[^\r\n]*|\/\*[\s\S]*?\*\//y;
@@ -187,10 +189,10 @@ export class IonParser {
 
   private quoted(quote: string): string {
     const parts: string[] = [];
-    for (;;) {
-      parts.push(this.match(PLAIN_RUN)!);
-      if (this.accept(quote)) return parts.join('');
-      this.spend(VALUE_CHARACTERS);
+    for (let joined = ''; ;) {
+      if (parts.push(this.match(PLAIN_RUN)!) > PARTS_MAX) joined += parts.splice(0).join('');
+      if (this.accept(quote)) return joined + parts.join('');
+      this.spend(1);
       const character = this.text.charAt(this.offset);
       if (character === '') this.failAtEnd('a string');
       if (character === '\\') parts.push(this.escape());

@@ -23,9 +23,8 @@ function replaceNumbers(json: string, replace: (number: string) => string): stri
 export const DEPTH_MAX = 500;
 export const TOO_DEEP = `values are nested more than ${DEPTH_MAX} levels deep; an item can have at most 32`;
 
-/** Each value of an item takes at least one of its 409,600 bytes, and each byte at most six characters of a string. */
+/** Each value of an item takes at least one of its 409,600 bytes. A large entry of a key-value store has longer values, but few. */
 const VALUES_MAX = 500_000;
-const STRING_CHARACTERS_MAX = 2_500_000;
 
 const isExact = (number: string): boolean => String(Number(number)) === number;
 
@@ -80,11 +79,10 @@ function hasInexactNumber(json: string): boolean {
 export function parseRecord(text: string): unknown {
   let [commas, containers] = [0, 0];
   if (text.length > VALUES_MAX) {
-    scanJson(text, (token, start, end) => {
+    scanJson(text, (token) => {
       if (token === ',') commas += 1;
       else if (token === '{' || token === '[') containers += 1;
-      if (commas > VALUES_MAX || containers > VALUES_MAX || end - start > STRING_CHARACTERS_MAX)
-        throw new JsonContentError(VALUE_TOO_LARGE, 0);
+      if (commas > VALUES_MAX || containers > VALUES_MAX) throw new JsonContentError(VALUE_TOO_LARGE, 0);
     });
   }
   return parseJson(text);

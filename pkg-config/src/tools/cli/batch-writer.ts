@@ -4,6 +4,15 @@ import { backOff, type Client, type Document, ServiceError } from './client.js';
 
 /** The item limit of BatchWriteItem. */
 const BATCH_MAX = 25;
+/** A batch ends with the item that reaches this length, because 25 large entries of a key-value store would exceed a request. */
+const BATCH_CHARACTERS = 4_000_000;
+
+/** The length of an item's top-level strings and binary values, which is where a large entry has its value. */
+function scalarLength(item: Item): number {
+  let length = 0;
+  for (const value of Object.values(item)) length += (Object(value).S ?? Object(value).B)?.length ?? 0;
+  return length;
+}
 
 /** An item failed DynamoDB's validation. */
 export class InvalidItemError<Entry> extends Error {
@@ -28,6 +37,7 @@ export class BatchWriter<Entry extends { readonly item: Item }> {
   private readonly inFlight = new Set<Promise<void>>();
   private readonly failures: { position: number; error: unknown }[] = [];
   private batches = 0;
+  private characters = 0;
 
   constructor(
     private readonly client: Client,
@@ -38,7 +48,8 @@ export class BatchWriter<Entry extends { readonly item: Item }> {
   /** @throws InvalidItemError, also for an item of an earlier call */
   async write(entries: readonly Entry[]): Promise<void> {
     for (const entry of entries) {
-      if (this.batch.push(entry) < BATCH_MAX) continue;
+      this.characters += scalarLength(entry.item);
+      if (this.batch.push(entry) < BATCH_MAX && this.characters < BATCH_CHARACTERS) continue;
       this.send();
       while (this.inFlight.size >= this.client.concurrency) await Promise.race(this.inFlight);
       if (this.failures.length > 0) await this.flush();
@@ -57,6 +68,7 @@ export class BatchWriter<Entry extends { readonly item: Item }> {
     const { batch, batches: position } = this;
     if (batch.length === 0 || this.failures.length > 0) return;
     this.batch = [];
+    this.characters = 0;
     this.batches += 1;
     const sent: Promise<void> = this.put(batch)
       .catch((error: unknown) => void this.failures.push({ position, error }))
