@@ -3,6 +3,8 @@
 
 /// Largest item, names and values together: 400 KB, accepted to the byte.
 pub const ITEM_SIZE_BYTES_MAX: usize = 400 * 1024;
+/// Largest entry of `snowglobe/kv`: a value of 4,000,000 bytes, its keys and its metadata. It is part of the storage format.
+pub const LARGE_ENTRY_BYTES_MAX: usize = 4_100_000;
 /// Largest partition key value.
 pub const PARTITION_KEY_BYTES_MAX: usize = 2048;
 /// Largest sort key value.
@@ -103,6 +105,7 @@ pub const BURST_SECONDS: u64 = 300;
 
 const _: () = assert!(PARTITION_KEY_BYTES_MAX + SORT_KEY_BYTES_MAX < ITEM_SIZE_BYTES_MAX);
 const _: () = assert!(ITEM_SIZE_BYTES_MAX < PAGE_BYTES_MAX);
+const _: () = assert!(LARGE_ENTRY_BYTES_MAX < TRANSACTION_BYTES_MAX);
 /// What the items of one partition key may have, with their entries in local indexes.
 pub const COLLECTION_BYTES_MAX: u64 = 10 * 1024 * 1024 * 1024;
 /// What a partition holds before it is split.

@@ -8,7 +8,7 @@ use std::cell::Cell;
 const PAGE_BYTES: u64 = 64 * 1024;
 /// The size of the 32-bit address space.
 pub const BYTES_MAX: u64 = 1 << 32;
-/// The largest item, which is the largest allocation that a write retains.
+/// The largest allocation that a write retains, apart from a large entry. That is allocated with its plan, and checked then.
 const ITEM_BYTES: u64 = 400 * 1024;
 /// Enough for a page and its JSON.
 const KEPT_BYTES_MAX: u64 = 4 << 20;

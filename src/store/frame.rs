@@ -24,8 +24,9 @@ pub const FORMAT_VERSION_SCALING: u16 = 8;
 /// A batch of rows is closed once it holds this many bytes.
 pub const ROWS_FRAME_BYTES: usize = 64 * 1024;
 
-/// No frame is longer: the largest row is 400 KB and a batch closes with the row that passes 64 KiB.
+/// No frame is longer: a stream record has at most two large entries, and a batch closes with the one that passes 64 KiB.
 const FRAME_BYTES_MAX: usize = 8 * 1024 * 1024;
+const _: () = assert!(2 * (crate::limits::LARGE_ENTRY_BYTES_MAX + ROWS_FRAME_BYTES) < FRAME_BYTES_MAX);
 
 const HEADER_BYTES: usize = 8;
 

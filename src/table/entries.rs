@@ -145,7 +145,7 @@ impl Table {
         let most = size_bytes.saturating_mul(self.local_indexes.len().saturating_add(1));
         if self.local_indexes.is_empty() || most <= limits::ITEM_SIZE_BYTES_MAX {
             // No entry is larger than its item, so that few items need to be looked at.
-            return size_bytes <= limits::ITEM_SIZE_BYTES_MAX;
+            return self.fits_item(size_bytes, item);
         }
         let entries = self
             .local_indexes

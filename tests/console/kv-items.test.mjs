@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { kvTable, openKv } from 'snowglobe/kv';
+import { largeSamples } from '../js/kv/large-samples.mjs';
+import { assertSame } from '../js/kv/support.mjs';
 import { generator, randomText, randomValue } from '../js/support/random.mjs';
 import { scaled } from '../support/scale.mjs';
 import { source } from './support/source.mjs';
@@ -77,6 +79,14 @@ test('any stored item is unchanged by opening and saving it', async () => {
   }
 });
 
+test('a large value is unchanged by opening and saving it', async () => {
+  for (const [key, value] of Object.entries(largeSamples(500_000))) {
+    const item = await setByStore(key, value);
+    assert.equal(kvDefect(item), undefined, key);
+    assertSame(kvItem(item, item), item, key);
+  }
+});
+
 test('a draft that the store cannot hold is rejected with the reason', () => {
   const val = N(1);
   const cases = [
@@ -91,7 +101,7 @@ test('a draft that the store cannot hold is rejected with the reason', () => {
     [{ doc: S('{"$ref":1}') }, /tag \$ref is invalid/],
     [{ doc: S('{"$undefined":true}') }, /must be defined/],
     [{ doc: { M: {} } }, /rename it to val/],
-    [{ val: S('é'.repeat(200_001)) }, /exceeds 400,000 bytes/],
+    [{ val: S('é'.repeat(2_000_001)) }, /exceeds 4,000,000 bytes/],
     [{ val, sk: S('') }, /enter the key/],
     [{ val, sk: N(1) }, /enter the key/],
     [{ val, sk: S('é'.repeat(513)) }, /exceeds 1,024 bytes/],

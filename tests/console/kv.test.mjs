@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CreateTableCommand, UpdateContinuousBackupsCommand } from '@aws-sdk/client-dynamodb';
 import { kvTable, openKv } from 'snowglobe/kv/client';
+import { assertSame } from '../js/kv/support.mjs';
 import { documents, open, press } from './support/console.mjs';
 import { Drawer } from './support/drawer.mjs';
 import { ask, column, grid, line, rows, said } from './support/items.mjs';
@@ -124,6 +125,31 @@ test('a fraction is readable, and a conditional write cannot overwrite an edit o
   await expectValue(0.5);
   await undo('Saved flags/rate: value');
   await expectValue(1);
+});
+
+test('a large value is listed, gets an expiry, and is deleted and restored', async () => {
+  const { kv, drawer, page, show, undo } = await setUp();
+  for (const [key, value] of [
+    ['large/text', 'word '.repeat(800_000)],
+    ['large/image', { image: new Uint8Array(3_000_000).fill(1) }],
+  ]) {
+    await kv.set(key, value);
+    await show('large/', key);
+    await drawer.box.getByText('Only the start is shown').waitFor();
+    await drawer.press('Add attribute');
+    await page.keyboard.type('expiry');
+    await page.keyboard.press('Enter');
+    await page.keyboard.type('2096-10-02T07:06:40Z');
+    await drawer.save();
+    await drawer.told(`Saved ${key}: expiry`);
+    await drawer.press('More');
+    await drawer.press('Delete');
+    await drawer.told(`Deleted ${key}`);
+    assert.equal(await kv.get(key), undefined);
+    await undo(`Deleted ${key}`);
+    assert.equal((await kv.entry(key)).expiresMs, 4e12);
+    assertSame(await kv.take(key), value, key);
+  }
 });
 
 test('an object is edited indented, and invalid JSON is not saved', async () => {

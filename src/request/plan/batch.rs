@@ -151,7 +151,7 @@ pub fn rows(tree: &[u8], catalog: &Catalog) -> Result<Vec<Write>, Error> {
         let table = usable(catalog, name)?;
         for request in requests {
             let (key, action) = match validate::batch::entry(request)? {
-                BatchWriteEntry::Put(put) if put.size_bytes > crate::limits::ITEM_SIZE_BYTES_MAX => {
+                BatchWriteEntry::Put(put) if !table.fits_item(put.size_bytes, put.item.attributes()) => {
                     return Err(bare(ItemFault::ItemTooLarge));
                 }
                 BatchWriteEntry::Put(put) => (

@@ -13,6 +13,7 @@ use crate::request::inputs::{self, ReturnItemCollectionMetrics, ReturnValuesOnCo
 use crate::request::plan::OnFailure;
 use crate::request::respond::Detail;
 use crate::request::token::{ContentDigest, Token};
+use crate::table::is_large_entry;
 use crate::value::admit::{self, Admitted, AdmittedKey};
 use crate::value::fault::ValueFault;
 
@@ -167,7 +168,8 @@ fn one<'a>(
         Does::Put => {
             let raw = input.item.ok_or_else(required)?;
             let item = admit::admit_item(raw.bytes(), TRANSACTION.layer).map_err(|fault| TRANSACTION.value(fault))?;
-            if item.size_bytes > limits::ITEM_SIZE_BYTES_MAX {
+            if item.size_bytes > limits::ITEM_SIZE_BYTES_MAX && !is_large_entry(item.size_bytes, item.item.attributes())
+            {
                 return Err(bare(ItemFault::ItemTooLarge));
             }
             Effect::Put(item)

@@ -1,4 +1,4 @@
-// The encoding of values gives the text, the values and the errors of 0.5.0. `KV_SEEDS=50` runs more seeds, from FIRST_SEED on.
+// The encoding of small values gives the text, the values and the errors of 0.5.0. `KV_SEEDS=50` runs more seeds, from FIRST_SEED on.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,7 +8,8 @@ import { load } from '../support/compiled.mjs';
 import { generator, randomBytes, randomNumber, randomText } from '../support/random.mjs';
 
 const released = { parse, stringify };
-const current = await load('integrations/kv/tagged-json.js');
+const { encode, parse: parseCurrent } = await load('integrations/kv/tagged-json.js');
+const current = { parse: parseCurrent, stringify: (value) => encode(value).doc };
 const FIRST_SEED = Number(process.env.FIRST_SEED ?? 1);
 const SEEDS = Number(process.env.KV_SEEDS ?? 1);
 
@@ -31,13 +32,14 @@ const NAMES = [
 ];
 const STORABLE = [true, false, null, undefined, NaN, -0, Infinity, -Infinity, 1e21, -5n, new Date(7), Buffer.of(1), '"$'];
 const UNSUPPORTED = [/a/, Symbol(), () => {}, new Date(NaN), new (class Point {})(), Object('a'), new Float32Array(1)];
+const TOO_LARGE = ['é'.repeat(4_000_001), new Uint8Array(4_000_001)];
 const FRAGMENTS = [...'{}[],:"$', 'null', '1', '"$date":', '"$set":', '"$map":', '"$bytes":', '"$undefined":', '"$$":', '"a"'];
 
 function randomValue(random, ancestors = []) {
   const { below, pick } = random;
   const text = () => (below(3) === 0 ? pick(NAMES) : randomText(random));
   if (below(150) === 0) return pick([...UNSUPPORTED, ...ancestors]);
-  if (below(300) === 0) return pick(['é'.repeat(250_000), new Uint8Array(400_001)]);
+  if (below(300) === 0) return pick(TOO_LARGE);
   if (ancestors.length > 3 || below(3) === 0) return pick([text, randomNumber, randomBytes, () => pick(STORABLE)])(random);
   const container = pick([[], new Array(1), new Set(), new Map(), {}, {}, Object.create(null)]);
   const child = () => randomValue(random, [...ancestors, container]);
@@ -54,7 +56,7 @@ function outcome(convert, input) {
   try {
     return convert(input);
   } catch (error) {
-    return new Error(String(error));
+    return new Error(String(error).replace('400,000', '4,000,000'));
   }
 }
 

@@ -69,8 +69,7 @@ test('invalid values are rejected with their path', async (t) => {
     await assert.rejects(kv.set('a', { b: [value] }), /^TypeError: Cannot store value\.b\[0\]/);
   await assert.rejects(kv.set('a', undefined), TypeError);
   const exponential = nested(100, (value) => ['x'.repeat(999), value, value]);
-  for (const value of ['é'.repeat(200_001), ['é'.repeat(199_999)], new Uint8Array(400_001), exponential])
-    await assert.rejects(kv.set('a', value), RangeError);
+  await assert.rejects(kv.set('a', exponential), RangeError);
   assert.deepEqual(sent, []);
 });
 

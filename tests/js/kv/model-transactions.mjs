@@ -18,6 +18,9 @@ const METHODS = ['entry', 'entry', 'set', 'delete', 'increment'];
 /** The conflicts that a run must reach. */
 export const CONFLICTS = ['only read', 'absent', 'recreated', 'of a reader', 'of a discarded error'];
 
+/** perform.mjs stores such an object as a large value. */
+const someLarge = (count) => (count % 7 === 0 ? { $n: count % 99 } : count);
+
 export function randomTransaction({ pick, below }, keys, hourMs) {
   const methods = below(2) === 0 ? pick(SHAPES).split(' ') : Array.from({ length: 1 + below(5) }, () => pick(METHODS));
   const ttl = () => pick([{}, {}, { ttlMs: hourMs / 2 }, { ttlMs: 2.5 * hourMs }]);
@@ -26,7 +29,7 @@ export function randomTransaction({ pick, below }, keys, hourMs) {
     // In microtasks.
     pause: pick([0, 0, 3, 30]),
     ...(method !== 'throw' && { key: pick(keys) }),
-    ...(method === 'set' && { value: 100 + below(1_000), options: ttl() }),
+    ...(method === 'set' && { value: someLarge(100 + below(1_000)), options: ttl() }),
     ...(method === 'increment' && { options: { ...ttl(), by: pick([1, 0, -3, 7]) }, isAwaited: below(2) === 0 }),
   }));
   return { method: 'transaction', steps };

@@ -1,5 +1,6 @@
 // A seeded model of `snowglobe/kv`. Each round races calls on one key, or transactions and calls on up to three: some serial order must
 // explain their results and the entries that they leave, and keep the order of each sequence of calls that one store received.
+// Values such as `{ $n: 7 }` are stored as large ones: see perform.mjs.
 // Each seed ends with the rounds of model-progress.mjs.
 // The callers' clocks jump by hours, and keys expire half-way between, so real time decides nothing.
 // `KV_SEEDS=50` runs more seeds, from FIRST_SEED on.

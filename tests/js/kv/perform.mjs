@@ -6,6 +6,31 @@ export const realNow = Date.now;
 let offsetMs = 0;
 Date.now = () => realNow() + offsetMs;
 
+/** Above AWS's item size limit. A transaction can still write several. */
+const PADDING = 410_000;
+const padded = (n) => new Uint8Array(PADDING + n).fill(n + 1);
+/** The large value that stands for `{ $n }` in the store, in each stored form. */
+const LARGE_FORMS = [
+  (n) => String.fromCharCode(65 + (n % 26)).repeat(PADDING + n),
+  (n) => '\0'.repeat(PADDING + n),
+  padded,
+  (n) => ({ large: padded(n) }),
+];
+const inflated = (value) => (value?.$n === undefined ? value : LARGE_FORMS[value.$n % 4](value.$n));
+
+/** Undoes `inflated()` anywhere in a result. */
+function deflated(value) {
+  const content = value?.large ?? value;
+  if (!(content?.length >= PADDING)) {
+    if (Array.isArray(value)) return value.map(deflated);
+    return value?.value === undefined ? value : { ...value, value: deflated(value.value) };
+  }
+  const $n = content.length - PADDING;
+  const expected = inflated({ $n });
+  const isSame = typeof value === 'string' ? value === expected : content.every((byte) => byte === $n + 1);
+  return isSame && value.constructor === expected.constructor ? { $n } : 'a damaged large value';
+}
+
 /** The steps that call the method in their `value`, and do not await it. */
 const UNAWAITED = {
   forget: async (read) => void (await read),
@@ -40,7 +65,7 @@ async function transact(kv, steps) {
     [sums, position] = [[], consecutive + 1];
     const read = async (key) => {
       const entry = await tx.entry(key);
-      reads.push(entry ? [entry.value, entry.version] : null);
+      reads.push(entry ? [deflated(entry.value), entry.version] : null);
       return entry?.value;
     };
     for (const { method, key, value, options, pause, runs, upTo = Infinity, isAwaited, steps: inner } of steps) {
@@ -57,7 +82,7 @@ async function transact(kv, steps) {
       else if (method === 'nested') await beside(() => transact(kv, inner));
       else if (method === 'misuse') refused.push(await misuse(kv, value, key));
       else if (method in UNAWAITED) UNAWAITED[method](tx[value](key));
-      else tx[method](key, value, options);
+      else tx[method](key, inflated(value), options);
     }
   };
   const error = await kv.transaction(run).catch((error) => error);
@@ -67,7 +92,7 @@ async function transact(kv, steps) {
   return { attempts, refused, sums, position, hasThrown: error === thrown, failure };
 }
 
-const rowOf = ({ key, value, version }) => [key, value, version];
+const rowOf = ({ key, value, version }) => [key, deflated(value), version];
 
 /** The first result of `watchList()`. */
 async function firstList(kv, prefix, options) {
@@ -78,16 +103,17 @@ async function firstList(kv, prefix, options) {
 
 export async function perform(kv, { method, key, value, options, isAsync, steps, sequence, aheadMs, inner }) {
   if (sequence) return Promise.all(sequence.map((call) => perform(kv, { ...call, aheadMs })));
-  const append = (old) => (Array.isArray(old) ? [...old, value] : [value]);
+  const append = (old) => [...(Array.isArray(old) ? deflated(old) : []), inflated(value)];
   offsetMs = aheadMs ?? offsetMs;
   try {
     if (method === 'transaction') return await transact(kv, steps);
-    if (method === 'set') return (await kv.set(key, value, options)) ?? null;
+    if (method === 'set') return (await kv.set(key, inflated(value), options)) ?? null;
     if (inner) return await kv.update(key, () => misuse(kv, inner.value, inner.key));
-    if (method === 'update') return await kv.update(key, isAsync ? async (old) => append(await old) : append, options);
+    if (method === 'update')
+      return deflated(await kv.update(key, isAsync ? async (old) => append(await old) : append, options));
     if (method === 'watchList') return await firstList(kv, key, options);
     if (method === 'clear') return (await kv.clear(value)) ?? null;
-    if (method !== 'list' && method !== 'scan') return (await kv[method](key, options)) ?? null;
+    if (method !== 'list' && method !== 'scan') return deflated(await kv[method](key, options)) ?? null;
     const entries = [];
     for await (const entry of kv[method](key, options)) entries.push(rowOf(entry));
     return entries;

@@ -1,9 +1,11 @@
 // Stores for the tests of `snowglobe/kv`.
 
+import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { inspect, isDeepStrictEqual } from 'node:util';
 import { Snowglobe } from 'snowglobe';
 import { kvTable, openKv } from 'snowglobe/kv';
 
@@ -58,3 +60,11 @@ export async function collect(iterable) {
 }
 
 export const keysOf = async (entries) => (await collect(entries)).map(({ key }) => key);
+
+/** `deepEqual()` would take minutes to describe a difference between large values. */
+export function assertSame(actual, expected, label = 'the value') {
+  assert.ok(
+    isDeepStrictEqual(actual, expected),
+    `${label} differs: ${inspect(actual, { maxStringLength: 40, maxArrayLength: 4 })}`,
+  );
+}

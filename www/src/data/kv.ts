@@ -22,7 +22,7 @@ import { dateAndTime } from './words.js';
 
 export { groupOf };
 
-const ATTRIBUTES = ['pk', 'sk', 'val', 'doc', 'version', 'expiresMs', 'expires'];
+const ATTRIBUTES = ['pk', 'sk', 'val', 'doc', 'snowglobeBytes', 'snowglobeLarge', 'version', 'expiresMs', 'expires'];
 /** Milliseconds per unit of the two attributes that hold the expiry. */
 const EXPIRY_UNITS = { expiresMs: 1, expires: 1_000 };
 /** Indentation can make a text hundreds of times as long, and a text field with that many lines takes seconds to lay out. */
@@ -35,7 +35,7 @@ export const KV_ATTRIBUTES: ReadonlyMap<string, string> = new Map([
   ['expiry', 'expiresMs'],
 ]);
 /** Saving derives these, so the grid and the editor hide them. */
-export const KV_INTERNAL = ['pk', 'version', 'expires'];
+export const KV_INTERNAL = ['pk', 'version', 'expires', 'snowglobeLarge'];
 
 /** The name that the console shows for a stored attribute. */
 export function kvLabel(name: string): string {
@@ -75,8 +75,8 @@ export function kvItem(draft: Item, base: Item): Item {
     throw new Error(`${extra.slice(0, 40)}: the store does not keep this attribute. Use value or expiry, or remove it`);
   }
   const key = editedKey(draft, base);
-  const { val, doc } = valueAttribute(editedValue(draft)) as { val?: unknown; doc?: string };
-  const value = val === undefined ? { doc } : { val: val instanceof Uint8Array ? { B: base64(val) } : val };
+  const stored = Object.entries(valueAttribute(editedValue(draft)));
+  const value = Object.fromEntries(stored.map(([name, one]) => [name, one instanceof Uint8Array ? { B: base64(one) } : one]));
   const expiresMs = editedExpiry(draft, base);
   return itemOf({ ...key, ...value, ...(expiresMs !== undefined && expiryAttributes(expiresMs)) });
 }
@@ -92,7 +92,7 @@ function editedKey(draft: Item, base: Item): { pk: string; sk: string } {
   return key;
 }
 
-function editedValue({ val, doc }: Item): unknown {
+function editedValue({ val, doc, snowglobeBytes }: Item): unknown {
   if (val !== undefined && doc !== undefined) throw new Error('The item has two values, in val and doc. Remove one of them');
   if (val !== undefined) return explained('value', () => nativeValue(val));
   if (doc === undefined) throw new Error('The item needs a value. Add the attribute value');
@@ -103,7 +103,7 @@ function editedValue({ val, doc }: Item): unknown {
     // Unlike `parse`, it locates a syntax error, and rejects a duplicate name.
     parseJson(json);
     scanJson(json, (token, start, end) => token === 'number' && exactNumber(json.slice(start, end)));
-    return parse(json);
+    return parse(json, bytesIn(snowglobeBytes));
   };
   return explained('value', parseExactly, json);
 }
@@ -207,14 +207,14 @@ export function kvCopy(item: Item): Item {
 
 /** Why the store cannot return an item: in a few words, and in full. */
 export function kvDefect(item: Item): { readonly label: string; readonly message: string } | undefined {
-  const { val, doc } = item;
+  const { val, doc, snowglobeBytes } = item;
   const [pk = '', sk = ''] = [stringIn(item, 'pk'), stringIn(item, 'sk')];
   const home = groupOf(sk) ?? sk;
   if (pk !== home)
     return { label: 'Wrong pk', message: visible(`The store cannot find this item, because its pk must be ${home}`) };
   try {
-    const scalar = typeof val?.['B'] === 'string' ? decodeBase64(val['B']) : val?.['N'] ? Number(val['N']) : val?.['S'];
-    entryOf({ pk, sk, val: scalar ?? val, doc: doc?.['S'] });
+    const scalar = bytesIn(val) ?? (val?.['N'] ? Number(val['N']) : val?.['S']);
+    entryOf({ pk, sk, val: scalar ?? val, doc: doc?.['S'], snowglobeBytes: bytesIn(snowglobeBytes) });
     return undefined;
   } catch (error) {
     return { label: 'Unreadable', message: visible((error as Error).message) };
@@ -261,5 +261,7 @@ export function formatDoc(json: string, style: 'indented' | 'compact'): string {
   }
 }
 
+const bytesIn = (value: AttributeValue | undefined) =>
+  typeof value?.['B'] === 'string' ? decodeBase64(value['B']) : undefined;
 const stringIn = (item: Item, name: string) => item[name]?.['S'] as string | undefined;
 const without = (item: Item, ...names: string[]) => names.reduce((rest, name) => withAttribute(rest, name, undefined), item);

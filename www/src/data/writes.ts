@@ -1,6 +1,7 @@
 // Requests that write one item, each with a condition: nothing is written over that nobody has seen.
 import type { AttributeValue, Document, Item } from '../backend/backend.js';
 import { type Difference, differences } from './changes.js';
+import { ITEM_BYTES_MAX, valueBytes } from './size.js';
 import { keyNamesOf, keyOf, type TableDescription, valueIn } from './table.js';
 
 /** A request, and the operation that it is for. */
@@ -12,6 +13,9 @@ export interface Write {
 /** What one expression may have. */
 const TEXT_MAX = 4_096;
 const OPERATORS_MAX = 300;
+
+/** No expression can hold the large value of a key-value store. Its version is compared instead. */
+const isLarge = (value: AttributeValue | undefined) => value !== undefined && valueBytes(value) > ITEM_BYTES_MAX;
 
 /** Makes an item, unless there is one with its key. */
 export function creation(table: TableDescription, item: Item): Write {
@@ -27,6 +31,7 @@ export function creation(table: TableDescription, item: Item): Write {
 export function update(table: TableDescription, before: Item, after: Item, comparesAll = false): Write | undefined {
   const words = new Words();
   const wanted = differences(before, after);
+  if (wanted.some((one) => isLarge(one.was) || isLarge(one.wanted))) return undefined;
   const [sets, removals] = [wanted.filter((one) => one.wanted !== undefined), wanted.filter((one) => one.wanted === undefined)];
   const UpdateExpression = [
     ['SET', sets.map(({ path, wanted: value }) => `${words.path(path)}=${words.value(value as AttributeValue)}`)] as const,
@@ -102,6 +107,7 @@ class Words {
   /** The conditions that something is as it was. */
   unchanged({ path, was }: Difference): readonly string[] {
     const place = this.path(path);
+    if (isLarge(was)) return [`attribute_exists(${place})`];
     if (was !== undefined) return [`${place}=${this.value(was)}`];
     // What is new in a map needs the map.
     const map = path.length > 1 ? [`attribute_exists(${this.path(path.slice(0, -1))})`] : [];

@@ -37,8 +37,11 @@ export async function clear(client: TableClient, prefix: string): Promise<void> 
   try {
     const listed: ItemKey[] = [];
     // Without its expiry, an expired item is listed too.
-    for await (const Key of iterate(client, prefix, ({ pk, sk }) => ({ pk, sk }), undefined, 'pk, sk'))
-      if (listed.push(Key) === BATCH_KEYS) await removeAll(listed.splice(0));
+    const items = iterate(client, prefix, (item) => item, undefined, 'pk, sk, snowglobeLarge');
+    for await (const { pk, sk, snowglobeLarge } of items) {
+      // The deletion of a large value can merge many times its size, and one RPC must stay within an object's time limits.
+      if (listed.push({ pk, sk }) === BATCH_KEYS || snowglobeLarge) await removeAll(listed.splice(0));
+    }
     await removeAll(listed);
   } finally {
     client.beforeCalls.delete(beforeCall);

@@ -1,12 +1,13 @@
 // Converts between entries and items. The layout is permanent: see docs/reference/formats.md.
 import { base64 } from '../../base/bytes.js';
 import { expect } from './expect.js';
-import { checkValueSize, parse, stringify, typeName, VALUE_BYTES_MAX } from './tagged-json.js';
+import { checkValueSize, encode, parse, SMALL_BYTES_MAX, typeName, utf8Size } from './tagged-json.js';
 import type { KvEntry } from './types.js';
 
 export type ItemKey = { pk: string; sk: string };
 /** Anybody can write to the table, so only the key has a known type. */
-export type Item = ItemKey & Partial<Record<'val' | 'doc' | 'version' | 'expiresMs', unknown>>;
+export type Item = ItemKey &
+  Partial<Record<'val' | 'doc' | 'snowglobeBytes' | 'snowglobeLarge' | 'version' | 'expiresMs', unknown>>;
 
 const KEY_BYTES_MAX = 1_024;
 /** The version of an item that was written without one. */
@@ -16,8 +17,7 @@ export const isWellFormed = (text: unknown): text is string => typeof text === '
 export const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && !Object.is(value, -0);
 
 /** The UTF-8 size, or 0 if the text is too short to exceed `limit`. */
-const sizeNear = (text: string, limit: number) =>
-  text.length * 3 > limit ? (globalThis.Buffer?.byteLength(text) ?? new Blob([text]).size) : 0;
+const sizeNear = (text: string, limit: number) => (text.length * 3 > limit ? utf8Size(text) : 0);
 
 export const exceedsKeyLimit = (text: string) => sizeNear(text, KEY_BYTES_MAX) > KEY_BYTES_MAX;
 
@@ -63,9 +63,11 @@ export const expiryAfter = (ttlMs: number | undefined) => ttlMs && Date.now() + 
 export const expiryAttributes = (expiresMs: number) => ({ expiresMs, expires: Math.ceil(expiresMs / 1_000) });
 
 /** @param attribute a result of `valueAttribute()` */
-export function newItem({ pk, sk }: ItemKey, { val, doc }: Partial<Item>, expiresMs?: number) {
+export function newItem({ pk, sk }: ItemKey, attribute: Partial<Item>, expiresMs?: number) {
+  const { val, doc } = attribute;
   const version = newVersion();
   const item = val === undefined ? { pk, sk, doc, version } : { pk, sk, val, version };
+  if (attribute.snowglobeBytes || attribute.snowglobeLarge) Object.assign(item, attribute);
   return expiresMs ? Object.assign(item, expiryAttributes(expiresMs)) : item;
 }
 
@@ -76,13 +78,23 @@ function scalarOf(value: unknown): string | number | Uint8Array | undefined {
   return typeName(bytes) === 'Uint8Array' && bytes.length > 0 ? new Uint8Array(bytes) : undefined;
 }
 
-export function valueAttribute(value: unknown): object {
+/** The characters that take six in JSON. A large string of them would exceed a request over HTTP, and a line of an export. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: it looks for them
+const LONG_ESCAPES = /[\0-\x07\v\x0e-\x1f]/;
+
+export function valueAttribute(value: unknown): Partial<Item> {
   expect(value !== undefined, 'value', 'defined');
   const val = scalarOf(value);
-  const stored = val ?? stringify(value);
-  if (typeof stored !== 'number')
-    checkValueSize(typeof stored === 'string' ? sizeNear(stored, VALUE_BYTES_MAX) : stored.length);
-  return val === undefined ? { doc: stored } : { val };
+  if (typeof val === 'number') return { val };
+  const attribute: { val?: unknown; doc?: string; snowglobeBytes?: Uint8Array } = val === undefined ? encode(value) : { val };
+  const stored = val ?? attribute.doc!;
+  const separate = attribute.snowglobeBytes?.length ?? 0;
+  const size = separate + (typeof stored === 'string' ? sizeNear(stored, SMALL_BYTES_MAX - separate) : stored.length);
+  if (size <= SMALL_BYTES_MAX) return attribute;
+  checkValueSize(size);
+  const isEscaped = typeof val === 'string' && LONG_ESCAPES.test(val);
+  const large = isEscaped ? { doc: `{"$text":[0,${size}]}`, snowglobeBytes: new TextEncoder().encode(val) } : attribute;
+  return { ...large, snowglobeLarge: true };
 }
 
 /** A client returns a number attribute as a number, a bigint or a `NumberValue`. */
@@ -95,9 +107,11 @@ export const isLive = (item: Item | undefined): item is Item =>
   item !== undefined && (item.expiresMs === undefined || Date.now() < (numberOf(item.expiresMs) ?? Infinity));
 
 /** @throws TypeError that names the key, if the item has no valid value */
-export function entryOf<Value>({ sk: key, val, doc, version, expiresMs }: Item): KvEntry<Value> {
+export function entryOf<Value>({ sk: key, val, doc, snowglobeBytes, version, expiresMs }: Item): KvEntry<Value> {
   try {
-    const value = (val === undefined && typeof doc === 'string' ? parse(doc) : scalarOf(numberOf(val) ?? val)) as Value;
+    const value = (
+      val === undefined && typeof doc === 'string' ? parse(doc, snowglobeBytes) : scalarOf(numberOf(val) ?? val)
+    ) as Value;
     if (value === undefined) throw new TypeError('it has no valid val or doc');
     return { key, value, version: versionOf(version), expiresMs: numberOf(expiresMs) };
   } catch (error) {

@@ -1,6 +1,7 @@
 // The requests that read, write and remove one item.
 import { conditional } from './expressions.js';
 import { type ItemKey, newItem } from './items.js';
+import { isPaced } from './large-writes.js';
 import type { TableClient } from './table-client.js';
 
 export const read = async (client: TableClient, Key: ItemKey) =>
@@ -20,7 +21,12 @@ export async function write(
 ) {
   const Item = newItem(Key, attribute, expiresMs);
   const { version } = Item;
-  return (await client.send('put', conditional({ TableName: client.TableName, Item }, ifVersion, version))) && version;
+  const { TableName } = client;
+  // A paced write builds its condition when it is sent, because that has the time.
+  const sent = isPaced(Item)
+    ? client.pace(() => client.send('put', conditional({ TableName, Item }, ifVersion, version)))
+    : client.send('put', conditional({ TableName, Item }, ifVersion, version));
+  return (await sent) && version;
 }
 
 export const remove = async (client: TableClient, Key: ItemKey, ifVersion?: string | null) =>

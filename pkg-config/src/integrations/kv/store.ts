@@ -6,6 +6,7 @@ import { clientAddress, type Opener } from './connection.js';
 import { expect } from './expect.js';
 import { increment } from './increment.js';
 import { checkPrefix, entryOf, expiryAfter, type Item, isLive, itemKey, liveEntry, valueAttribute } from './items.js';
+import { isPaced } from './large-writes.js';
 import { checkGroup, iterate } from './listing.js';
 import { checked, expectNoCondition } from './options.js';
 import { read, remove, write } from './requests.js';
@@ -63,9 +64,8 @@ export function openStore(
       const { ttlMs, ifVersion } = checked(options, 'ttlMs', 'ifVersion');
       const Key = itemKey(key);
       const attribute = valueAttribute(value);
-      return client.enqueue(Key, 'write', () =>
-        write(client, Key, attribute, expiryAfter(ttlMs), ifVersion),
-      ) as Promise<string>;
+      const put = () => write(client, Key, attribute, expiryAfter(ttlMs), ifVersion) as Promise<string>;
+      return isPaced(attribute) ? client.queueOf(Key).run(key, put) : client.enqueue(Key, 'write', put);
     },
     async delete(key, options) {
       guard.check('delete', 'write');

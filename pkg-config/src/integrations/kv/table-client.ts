@@ -5,6 +5,7 @@ import { ATTEMPTS, backOff, hasReason, isConflict } from './conflicts.js';
 import type { Connection } from './connection.js';
 import { type Item, type ItemKey, itemKey } from './items.js';
 import { type KeyQueue, PIPELINED } from './key-queue.js';
+import { pace } from './large-writes.js';
 
 interface Output {
   Item?: Item;
@@ -16,10 +17,19 @@ interface Output {
 
 type Method = 'get' | 'put' | 'update' | 'delete' | 'query' | 'scan' | 'transactGet' | 'transactWrite';
 
+function remedyOf({ name, message }: Error, table: string): string | undefined {
+  if (name === 'ResourceNotFoundException')
+    return `. The store needs the table '${table}'. Create the table from kvTable, or add it to the template of the database or KvObject`;
+  return /^Item size has/.test(message)
+    ? '. A value above 400,000 bytes needs Snowglobe 0.9 or later, and a table without LSIs'
+    : undefined;
+}
+
 function explained(error: Error, table: string): Error {
-  if (error?.name === 'ResourceNotFoundException' && !error.message.includes('kvTable')) {
+  const remedy = remedyOf(Object(error), table);
+  if (remedy && !error.message.includes(remedy)) {
     const { message, stack } = error;
-    error.message += `. The store needs the table '${table}'. Create the table from kvTable, or add it to the template of the database or KvObject`;
+    error.message += remedy;
     error.stack = stack?.replace(message, () => error.message);
   }
   return error;
@@ -128,6 +138,7 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
     queueOf,
     enqueue,
     pending: queues.pending,
+    pace: <Result>(write: () => Promise<Result>) => pace(queues, write),
     use,
     send,
     transact,

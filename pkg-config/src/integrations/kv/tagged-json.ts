@@ -1,7 +1,9 @@
 // JSON with tags for the types that it lacks. The format is permanent: see docs/reference/formats.md.
 import { base64, decodeBase64 } from '../../base/bytes.js';
 
-export const VALUE_BYTES_MAX = 400_000;
+/** With its key and metadata, a value of this size fits in an item on AWS. */
+export const SMALL_BYTES_MAX = 400_000;
+const VALUE_BYTES_MAX = 4_000_000;
 const DEPTH_MAX = 200;
 
 /** Unlike `instanceof`, it recognises the objects of other realms. */
@@ -20,18 +22,22 @@ export const isPlainObject = (value: unknown): value is Record<string, unknown> 
   typeName(value) === 'Object' && hasPlainPrototype(value);
 
 export function checkValueSize(bytes: number): void {
-  if (bytes > VALUE_BYTES_MAX) throw new RangeError('The encoded value exceeds 400,000 bytes');
+  if (bytes > VALUE_BYTES_MAX) throw new RangeError('The encoded value exceeds 4,000,000 bytes');
 }
+
+export const utf8Size = (text: string): number => globalThis.Buffer?.byteLength(text) ?? new Blob([text]).size;
 
 /** The state of one conversion. Its arrays are indexed by depth, so they may have stale entries beyond it. */
 interface Walk {
-  /** A lower bound of the text's length. */
+  /** A lower bound of the text's length, plus that of the byte arrays. */
   length: number;
   readonly ancestors: object[];
   /** Names and indexes. A Map has two indexes. */
   readonly path: (string | number | number[])[];
   /** Some old libraries add `toJSON()` to all arrays or objects. */
   readonly inheritsToJson: boolean;
+  /** The byte arrays, with their tags. These are filled last, because their form depends on the size of the whole value. */
+  readonly arrays: [tag: { $bytes?: unknown }, bytes: Uint8Array][];
 }
 
 /** Stops early, because shared references can make the text exponentially larger than the value. */
@@ -124,21 +130,45 @@ function copyOther(walk: Walk, value: unknown, depth: number): object {
   if (type === 'undefined') return tagged(walk, '$undefined', true);
   if (type === 'Date') return tagged(walk, '$date', new Date(value as Date).toJSON() ?? reject(walk, depth, 'an invalid Date'));
   if (type === 'Uint8Array') {
-    checkValueSize((value as Uint8Array).length);
-    return tagged(walk, '$bytes', base64(value as Uint8Array));
+    const tag = tagged(walk, '$bytes', '');
+    count(walk, (value as Uint8Array).length);
+    walk.arrays.push([tag, value as Uint8Array]);
+    return tag;
   }
   const advice = 'toJSON' in Object(value) ? '. Store its toJSON()' : '';
   reject(walk, depth, `of type ${(value as object).constructor?.name || type}${advice}`);
 }
 
-/** @throws TypeError with the path of an unsupported value */
-export function stringify(root: unknown): string {
-  const json = JSON.stringify(copyOf({ length: 0, ancestors: [], path: [], inheritsToJson: 'toJSON' in [] }, root, 0));
-  checkValueSize(json.length);
-  return json;
+function textOf({ arrays }: Walk, copy: unknown, contentOf: (array: Uint8Array) => unknown): string {
+  for (const [tag, array] of arrays) tag.$bytes = contentOf(array);
+  return JSON.stringify(copy);
 }
 
-function fromTag(tag: string, content: unknown): unknown {
+/**
+ * Byte arrays are in the text, unless that makes it too large for AWS. Then it has their ranges in `snowglobeBytes`. The caller checks the exact size.
+ *
+ * @throws TypeError with the path of an unsupported value
+ */
+export function encode(root: unknown): { doc: string; snowglobeBytes?: Uint8Array } {
+  const walk: Walk = { length: 0, ancestors: [], path: [], inheritsToJson: 'toJSON' in [], arrays: [] };
+  const copy = copyOf(walk, root, 0);
+  let total = 0;
+  for (const [, array] of walk.arrays) total += array.length;
+  if (total === 0 || walk.length + total / 3 <= SMALL_BYTES_MAX) {
+    const doc = textOf(walk, copy, base64);
+    if (total === 0 || doc.length * 3 <= SMALL_BYTES_MAX || utf8Size(doc) <= SMALL_BYTES_MAX) return { doc };
+  }
+  const bytes = new Uint8Array(total);
+  let end = 0;
+  const append = (array: Uint8Array) => {
+    bytes.set(array, end);
+    end += array.length;
+    return bare(walk, [end - array.length, end]);
+  };
+  return { doc: textOf(walk, copy, append), snowglobeBytes: bytes };
+}
+
+function fromTag(tag: string, content: unknown, bytes: unknown): unknown {
   if (tag === '$undefined' && content === true) return undefined;
   if (typeof content === 'string') {
     if (tag === '$date' && new Date(content).toJSON()) return new Date(content);
@@ -146,28 +176,36 @@ function fromTag(tag: string, content: unknown): unknown {
     if (tag === '$number' && /^(NaN|-0|-?Infinity)$/.test(content)) return Number(content);
     if (tag === '$bytes') return decodeBase64(content);
   } else if (Array.isArray(content)) {
-    if (tag === '$set') return new Set(content.map(revive));
+    if (tag === '$set') return new Set(revive(content, bytes) as unknown[]);
     if (tag === '$map' && content.every((pair) => pair.length === 2))
-      return new Map(content.map(revive) as [unknown, unknown][]);
+      return new Map(revive(content, bytes) as [unknown, unknown][]);
+    const [start, end] = content;
+    const range = typeName(bytes) === 'Uint8Array' && (bytes as Uint8Array).subarray(start, end);
+    // `subarray()` would clamp or round an invalid position.
+    if (range && range.length === end - start && content.every((at) => at >>> 0 === at)) {
+      if (tag === '$bytes') return new Uint8Array(range);
+      if (tag === '$text') return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(range);
+    }
   }
   throw new TypeError(`the tag ${tag} is invalid`);
 }
 
 /** Changes the result of `JSON.parse()` in place, where it can. */
-function revive(node: unknown): unknown {
+function revive(node: unknown, bytes: unknown): unknown {
   if (typeof node !== 'object' || node === null) return node;
-  if (Array.isArray(node)) return node.map(revive);
+  if (Array.isArray(node)) return node.map((element) => revive(element, bytes));
   const [names, fields] = [Object.keys(node), node as Record<string, unknown>];
   const marked = names.filter((name) => name[0] === '$');
   if (marked.length === 0) {
     // All are own properties, so an assignment is safe for `__proto__` too.
-    for (const name of names) if (typeof fields[name] === 'object') fields[name] = revive(fields[name]);
+    for (const name of names) if (typeof fields[name] === 'object') fields[name] = revive(fields[name], bytes);
     return node;
   }
   const tag = marked.find((name) => name[1] !== '$');
   // A tag is valid only as the sole property.
-  if (tag) return fromTag(tag, names.length === 1 && fields[tag]);
-  return Object.fromEntries(names.map((name) => [name[0] === '$' ? name.slice(1) : name, revive(fields[name])]));
+  if (tag) return fromTag(tag, names.length === 1 && fields[tag], bytes);
+  return Object.fromEntries(names.map((name) => [name[0] === '$' ? name.slice(1) : name, revive(fields[name], bytes)]));
 }
 
-export const parse = (json: string): unknown => (json.includes('"$') ? revive(JSON.parse(json)) : JSON.parse(json));
+export const parse = (json: string, bytes?: unknown): unknown =>
+  json.includes('"$') ? revive(JSON.parse(json), bytes) : JSON.parse(json);

@@ -17,6 +17,7 @@ import {
   valueAttribute,
   versionOf,
 } from './items.js';
+import { isPaced } from './large-writes.js';
 import { checked, expectNoCondition } from './options.js';
 import { read } from './requests.js';
 import type { RetryLock } from './retry-locks.js';
@@ -209,7 +210,9 @@ export async function transaction<Result>(
       const isConsistent =
         writes.length === 0 && (reads.every(({ Key }) => snapshot?.has(Key.sk)) || (await validate(client, reads)));
       if (hasReturned) checkUse(attempt.isMisused || isIncomplete);
-      if (writes.length === 0 ? isConsistent : await commit(client, accesses, () => cancellations++)) return result;
+      const send = () => commit(client, accesses, () => cancellations++);
+      const isLarge = writes.some(({ write }) => isPaced(write!.Item));
+      if (writes.length === 0 ? isConsistent : await (isLarge ? client.pace(send) : send())) return result;
     } finally {
       unlock?.(keysOf(writes));
     }

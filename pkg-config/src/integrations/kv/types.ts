@@ -76,7 +76,8 @@ export interface KvQuery {
  *
  * - `TypeError`: a key is empty, is not a string or has a lone surrogate; an option is unknown or invalid; a value cannot be stored;
  *   a read found an invalid item; or the call is inside the function of `transaction()`, or is a write inside that of `update()`.
- * - `RangeError`: a key or a value exceeds its size limit.
+ * - `RangeError`: a key exceeds 1,024 bytes, or a value 4,000,000.
+ * - `ValidationException`: a value exceeds 400,000 bytes, and the database is AWS or an earlier release.
  * - `ResourceNotFoundException`: the table is missing. Create it from `kvTable`.
  * - `DatabaseClosedError`: the store is closed, or the database that it opened was upgraded or deleted elsewhere. Open another store.
  * - Any other error of the database. After an `InternalServerError` or a network error, a write may have been applied.
@@ -174,8 +175,8 @@ export interface Kv {
    */
   scan<Value = unknown>(prefix?: string): AsyncIterableIterator<KvEntry<Value>>;
   /**
-   * Deletes the keys with a prefix, including expired ones. It transfers no values, and deletes 128 keys at a time. Unless the prefix
-   * includes a group, it reads the whole table.
+   * Deletes the keys with a prefix, including expired ones. It transfers no values, and deletes 128 keys at a time, or one large value.
+   * Unless the prefix includes a group, it reads the whole table.
    *
    * **It is not atomic.** After an error, some keys may remain, so call it again. A key that another store or another request of a Worker
    * creates meanwhile may remain too. The store's later calls on a key follow its deletion, but listings and `close()` do not wait for it.

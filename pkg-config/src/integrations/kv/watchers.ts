@@ -28,7 +28,7 @@ function isEqual(one: unknown, other: unknown): boolean {
 }
 
 /** A write that bypasses the store may keep the version. */
-const COMPARED = ['sk', 'version', 'expiresMs', 'val', 'doc', 'bytes'] as (keyof Item)[];
+const COMPARED = ['sk', 'version', 'expiresMs', 'val', 'doc', 'snowglobeBytes'] as (keyof Item)[];
 
 const isSameList = (list: Item[], other: Item[]) =>
   list.length === other.length && list.every((item, at) => COMPARED.every((name) => isEqual(item[name], other[at]![name])));

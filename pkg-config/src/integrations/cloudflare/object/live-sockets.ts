@@ -187,7 +187,8 @@ export class LiveSockets {
     const previous = IsWhole ? undefined : group.digest;
     const changes = Changes.map(({ At, Removed, Items }) => [At, Removed, Items.map(rowOf)] as const);
     group.rows = changes.reduce<readonly Row[]>((rows, change) => spliced(rows, ...change), IsWhole ? [] : group.rows);
-    if (group.rows.reduce((sum, { text }) => sum + text.length, 0) > RESULT_BYTES_MAX) {
+    // One large entry of a key-value store can exceed the limit as JSON, and neither remedy would help its reader.
+    if (group.rows.length > 1 && group.rows.reduce((sum, { text }) => sum + text.length, 0) > RESULT_BYTES_MAX) {
       this.#rejectAll(group, RESULT_TOO_LARGE);
       return;
     }

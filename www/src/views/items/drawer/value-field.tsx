@@ -46,12 +46,15 @@ export function ValueField({ label, value, onInput }: ValueFieldProps) {
 const ROWS = 8;
 /** The browser takes seconds to fit a field to a text of many pages. */
 const LONG = 2_000;
+/** Only a large value of a key-value store is longer. A field would take many seconds to lay it out. */
+const EDITABLE_MAX = 600_000;
 
 /** A string, or a binary in Base64. It has no state, because the next item that is opened gets the same field. */
 function TextField({ label, value, onInput }: ValueFieldProps) {
   const isBinary = 'B' in value;
   const text = (value['S'] ?? value['B']) as string;
-  const shown = toFieldText(text);
+  const isCut = text.length > EDITABLE_MAX;
+  const shown = toFieldText(isCut ? text.slice(0, 10 * LONG) : text);
   const placeholder = firstPlaceholder(shown);
   const isLong = shown.length > LONG;
   // Many tools wrap Base64 in lines.
@@ -70,11 +73,12 @@ function TextField({ label, value, onInput }: ValueFieldProps) {
         data-long={isLong}
         rows={isLong ? ROWS : Math.min(ROWS, shown.split('\n', ROWS).length)}
         spellcheck={false}
-        readOnly={!supports('writes')}
+        readOnly={isCut || !supports('writes')}
         value={shown}
         onInput={(event) => read(typedText(event.currentTarget))}
         onKeyDown={press}
       />
+      {isCut && <small class="remark">Only the start is shown. The JSON views have the whole value</small>}
       {placeholder !== undefined && <small class="remark">{placeholder} stands for one character</small>}
     </>
   );

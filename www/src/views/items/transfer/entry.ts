@@ -59,6 +59,8 @@ function keyFault(
 }
 
 function sizeFault(item: Item): string | undefined {
+  // Only the database knows whether it takes a large entry of a key-value store.
+  if (valueIn(item, 'snowglobeLarge') !== undefined) return undefined;
   const bytes = itemBytes(item);
   return bytes > ITEM_BYTES_MAX ? `the item is ${count(bytes)} bytes; the limit is ${count(ITEM_BYTES_MAX)}` : undefined;
 }
