@@ -50,8 +50,13 @@ export async function openWithFollowers(
     if (!isOpen || site.isTool || masterKeys(current).length === 0) return undefined;
     throw new StorageError('key', `the owner of the database "${settings.name}" does not have its encryptionKey`);
   };
-  // The module is loaded first, so that a takeover does not wait for it.
-  const [files] = await Promise.all([simulated ?? realHost(), engineModule(), abandonedStores()]);
+  // An owner's code is loaded first. A takeover should not wait for it, and an upgrade of the package may have removed it by then.
+  const [files] = await Promise.all([
+    simulated ?? realHost(),
+    engineModule(),
+    settings.archive && loadFeature('archive'),
+    abandonedStores(),
+  ]);
   const host = { net: { connect, createServer }, ...files };
   const { directory } = settings.storage as { directory: string };
   const site: DirectorySite = new DirectorySite(host, directory, settings, unwrap, simulated !== undefined);

@@ -8,6 +8,11 @@ import { packageRoot } from '../../support/package.mjs';
 import { add, optionsOf, TableName, template } from '../followers/counters.mjs';
 import { sharedDirectory, until } from '../followers/support.mjs';
 
+async function importCopy(folder) {
+  for (const name of ['package.json', 'dist']) cpSync(join(packageRoot, name), join(folder, name), { recursive: true });
+  return (await import(pathToFileURL(join(folder, 'dist', 'entries', 'node.js')))).Snowglobe;
+}
+
 async function exportOf(db) {
   const { TableArn } = (await db.describeTable({ TableName })).Table;
   const { ExportArn } = (await db.exportTableToPointInTime({ TableArn, S3Bucket: 'reports' })).ExportDescription;
@@ -19,8 +24,7 @@ async function exportOf(db) {
 test('a missing script fails an opening or a job, and the next one succeeds', async (t) => {
   const { parent, directory } = sharedDirectory(t);
   const [installed, moved] = [join(parent, 'package'), join(parent, 'moved')];
-  for (const name of ['package.json', 'dist']) cpSync(join(packageRoot, name), join(installed, name), { recursive: true });
-  const { Snowglobe } = await import(pathToFileURL(join(installed, 'dist', 'entries', 'node.js')));
+  const Snowglobe = await importCopy(installed);
   const buckets = { reports: { directory: join(parent, 'reports') } };
   const archive = { storage: { directory: join(parent, 'archive') } };
   const archived = Snowglobe.lazy(optionsOf(directory, { archive, buckets }));
@@ -41,4 +45,17 @@ test('a missing script fails an opening or a job, and the next one succeeds', as
     assert.equal((await exportOf(db)).ExportStatus, 'COMPLETED');
     await db.close();
   }
+});
+
+test('a follower with an archive takes over after an upgrade has removed its scripts', async (t) => {
+  const { parent, directory } = sharedDirectory(t);
+  const installed = join(parent, 'package');
+  const options = optionsOf(directory, { archive: { storage: { directory: join(parent, 'archive') } } });
+  const owner = await (await importCopy(join(parent, 'other'))).open(options);
+  const follower = await (await importCopy(installed)).open(options);
+  assert.equal(await add(follower), 1);
+  renameSync(installed, join(parent, 'moved'));
+  await owner.close();
+  assert.equal(await add(follower), 2);
+  await follower.close();
 });
