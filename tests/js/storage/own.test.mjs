@@ -6,7 +6,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { DirectoryStorage, MemoryStorage } from 'snowglobe';
+import { DirectoryStorage, MemoryStorage, Snowglobe } from 'snowglobe';
 import { storageTests } from 'snowglobe/testing';
 import { isFullScale } from '../../support/scale.mjs';
 
@@ -32,5 +32,25 @@ describe('DirectoryStorage', async () => {
     assert.deepEqual(await storage.list('a/many/1'), ['a/many/10', 'a/many/11']);
     assert.deepEqual(await storage.list('b/many/'), []);
     assert.deepEqual(await storage.list('b/many'), ['b/many', 'b/many2/1']);
+  });
+});
+
+describe('a proxy', () => {
+  const bound = (target, name) => (typeof target[name] === 'function' ? target[name].bind(target) : target[name]);
+
+  test('of an adapter may log the names of its members, which fails for a symbol', async () => {
+    const log = [];
+    const get = (target, name) => log.push(`get ${name}`) && bound(target, name);
+    await (await Snowglobe.open({ storage: new Proxy(new MemoryStorage(), { get }) })).close();
+    assert.ok(log.includes('get list'));
+  });
+
+  test('of a directory supports an archive', async (t) => {
+    const parent = await mkdtemp(join(tmpdir(), 'snowglobe-proxy-'));
+    t.after(() => rm(parent, { recursive: true, force: true }));
+    const storage = new Proxy(await DirectoryStorage.open(join(parent, 'data')), { get: bound });
+    await using db = await Snowglobe.open({ storage, archive: { storage: { directory: join(parent, 'archive') } } });
+    await db.flushArchive();
+    assert.ok(existsSync(join(parent, 'archive')));
   });
 });

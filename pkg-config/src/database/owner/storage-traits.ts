@@ -51,5 +51,8 @@ export function setTraits(storage: object, traits: StorageTraits): void {
   Object.defineProperty(storage, TRAITS, { value: traits, configurable: true });
 }
 
-/** It takes any value of the option `storage`. */
-export const traitsOf = (storage: object | string): StorageTraits => Object(storage)[TRAITS] ?? {};
+/** It takes any value of the option `storage`. Like `instanceof`, it bypasses the `get` trap of a proxy, which may expect only strings. */
+export function traitsOf(storage: object | string | null): StorageTraits {
+  if (typeof storage !== 'object' || storage === null) return {};
+  return Object.getOwnPropertyDescriptor(storage, TRAITS)?.value ?? traitsOf(Object.getPrototypeOf(storage));
+}
