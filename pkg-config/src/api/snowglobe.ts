@@ -9,6 +9,7 @@ import { missingFeature } from '../base/missing-feature.js';
 import { CWD, workingDirectory } from '../base/paths.js';
 import { REPLICA_PROBE } from '../base/replica-probe.js';
 import { occurrenceOf, type TimeOptions } from '../base/restore-point.js';
+import { StorageError } from '../base/storage-error.js';
 import type { AttributeValue, GetItemInput, QueryInput, ScanInput } from '../base/types/api.js';
 import { isWorkerd } from '../base/workerd.js';
 import type { ArchiveSource } from '../database/archive/local-restore.js';
@@ -48,6 +49,7 @@ import { inUpgradeError } from '../database/engine/upgrade-errors.js';
 import { checkedKey, type DatabaseOptions, hasSchema, type SchemaOptions, type Settings } from '../database/options/options.js';
 import type { StorageEventHandler } from '../database/owner/storage-events.js';
 import { type VersionChangeHandler, VersionChangeSignal } from '../database/owner/version-change.js';
+import { isStorageAdapter } from '../database/storage/adapter.js';
 import type { EncryptionKey } from '../database/storage/encryption/encrypted-storage.js';
 import { type PositionCommand, Positions } from '../database/streams/positions.js';
 import { deliveringSince, Streams } from '../database/streams/streams.js';
@@ -63,6 +65,7 @@ import {
   type SnapshotSource,
   withSession,
 } from '../deployments/deployment.js';
+import { Location } from '../deployments/locations.js';
 import { memory } from '../deployments/memory.js';
 import { loadFeature, platform } from '../deployments/platform.js';
 import { deleteDatabase, deploymentOf, openDatabase } from '../deployments/selection.js';
@@ -267,7 +270,9 @@ export class Snowglobe {
     const open = async (used = settings) => new Snowglobe(await openDatabase(used, options?.seed), settings);
     if (isInMemory(settings) && !hasSchema(settings)) return open();
     const migrated = () => Snowglobe.migrated(settings, open, false);
-    if (!isWorkerd || !platform.features.jointOpening) return migrated();
+    // Any other opening takes its turn at once, ahead of a later deletion.
+    const mayBeShared = isStorageAdapter(settings.storage) && typeof settings.storage.create === 'function';
+    if (!isWorkerd || !mayBeShared || !platform.features.jointOpening) return migrated();
     const { openJointly } = await platform.features.jointOpening();
     const wrap = (opened: OpenDatabase) => new Snowglobe(opened, settings);
     return (await openJointly(settings, options, async () => (await migrated()).handle, wrap)) as Snowglobe;
@@ -406,8 +411,12 @@ export class Snowglobe {
     const to = settingsOf({ ...options, name, storage, readOnly: false });
     if (isInMemory(from) || isInMemory(to))
       throw new TypeError('Snowglobe.salvage() cannot use a database in memory: set storage');
-    const { salvageDatabase, salvageInPlace } = await loadFeature('salvage');
-    return inPlace ? salvageInPlace(to) : salvageDatabase(from, to);
+    if (!inPlace) return (await loadFeature('salvage')).salvageDatabase(from, to);
+    // It takes its turn before the import, so that a later opening or deletion waits for it.
+    return Location.use(to, true, async (location) => {
+      if (location?.handles.length) throw new StorageError('busy', `close the database "${to.name}" to salvage it in place`);
+      return (await loadFeature('salvage')).salvageInPlace(to);
+    });
   }
 
   /** Returns a document client that is also an `instanceof` the given class, such as `DynamoDBDocument` of lib-dynamodb. */

@@ -3,7 +3,7 @@
 
 import type { Settings } from '../database/options/options.js';
 import { RequestDriver } from '../database/shared-log/request-driver.js';
-import { isStorageAdapter } from '../database/storage/adapter.js';
+import type { SharedStorage } from '../database/storage/adapter.js';
 import { storeIdentity } from '../hosts/object-stores/object-store.js';
 import type { DatabaseHandle, OpenDatabase } from './deployment.js';
 import { JointInstance } from './joint-instance.js';
@@ -20,9 +20,8 @@ export async function openJointly(
   open: () => Promise<DatabaseHandle>,
   wrap: (opened: OpenDatabase) => Database,
 ): Promise<Database> {
-  const { storage, name } = settings;
-  if (!isStorageAdapter(storage) || typeof storage.create !== 'function' || storage.isExclusive === true)
-    return (await open()).db;
+  const { storage, name } = settings as Settings & { storage: SharedStorage };
+  if (storage.isExclusive === true) return (await open()).db;
   // A read-only database that reads on demand serves only one request.
   if (settings.readOnly && Number.isFinite(settings.cacheBytes)) return (await open()).db;
   const [client, place] = storeIdentity(storage);

@@ -1,7 +1,7 @@
 // `Snowglobe.salvage()`: stores the readable data of a damaged database, as a copy or in place.
 
 import { DatabaseClosedError } from '../../base/errors.js';
-import { isFull, StorageError } from '../../base/storage-error.js';
+import { isFull } from '../../base/storage-error.js';
 import { isTrap } from '../../base/trap.js';
 import { backfilled } from '../../database/engine/backfilled.js';
 import { engineModule } from '../../database/engine/engine.js';
@@ -13,7 +13,6 @@ import { isDamage, survey } from '../../database/owner/recovery.js';
 import { release, withShared } from '../../database/owner/sharing.js';
 import type { StorageAdapter } from '../../database/storage/adapter.js';
 import { type OpenDatabase, withSession } from '../deployment.js';
-import { Location } from '../locations.js';
 import { encrypted, formatOf, openAlone, openStorage, persist, surveyEmpty, withDeadline, withIndexes } from '../owner.js';
 import { deploymentOf } from '../selection.js';
 import { shared } from '../shared.js';
@@ -48,7 +47,7 @@ async function withOwner<Result>(settings: Settings, use: (opened: OpenDatabase)
 const finishSalvage = (settings: Settings): Promise<void> =>
   withOwner(settings, async (opened) => compact((await withIndexes(opened, settings)).backend.session!));
 
-/** A single root replaces the damaged segments, so an interruption loses nothing else. */
+/** A single root replaces the damaged segments, so an interruption loses nothing else. The database must be closed. */
 export async function salvageInPlace(given: Settings): Promise<SalvageReport> {
   const settings = { ...given, cacheBytes: SALVAGE_CACHE_BYTES, onProgress: undefined, isSalvage: true };
   const salvage = async (): Promise<SalvageReport> => {
@@ -67,11 +66,7 @@ export async function salvageInPlace(given: Settings): Promise<SalvageReport> {
     await finishSalvage(settings).catch((error) => console.warn('snowglobe: call compact() to complete the salvage', error));
     return { ...report, losses };
   };
-  return Location.use(settings, true, async (location) => {
-    if (location?.handles.length)
-      throw new StorageError('busy', `close the database "${settings.name}" to salvage it in place`);
-    return withShared(settings.storage, salvage);
-  });
+  return withShared(settings.storage, salvage);
 }
 
 /** Overwrites the segments in which a flipped bit can be corrected. Returns their keys. */
