@@ -13,7 +13,7 @@ export function sitePersistence(site: SiteData, settings: Settings, ...args: Per
   return new SitePersistence(site, new ReadDeadline(settings), ...args);
 }
 
-export class SitePersistence extends Persistence {
+class SitePersistence extends Persistence {
   readonly #site: SiteData;
   readonly #deadline: ReadDeadline;
 

@@ -30,7 +30,7 @@ import { RestoreReporter } from './reporter.js';
 import { continueLogs, invalidateCursors, markCleanClose, revokeCleanClose, tableNames } from './sync-reload.js';
 import { inTurn } from './turns.js';
 
-/** The parts of `open-persistent.ts`, which imports this module. */
+/** The steps of the deployment that calls this module. */
 export interface DirectoryAccess {
   /** Takes the lock. The caller must release the result. */
   openStorage(settings: Settings): Promise<StorageAdapter>;
