@@ -1,18 +1,22 @@
-// The baseline of files.mjs: `node files-sqlite.mjs FILE DATABASE` streams a CSV file into SQLite, in one transaction.
+// The baseline of files.mjs: `node files-sqlite.mjs FILE DATABASE` streams JSON Lines or CSV into `node:sqlite`, in one transaction.
 
 import { createReadStream } from 'node:fs';
-import Database from 'better-sqlite3';
-import { parse } from 'csv-parse';
+import { createInterface } from 'node:readline';
+import { DatabaseSync } from 'node:sqlite';
 
 const [file, path] = process.argv.slice(2);
-const database = new Database(path);
-database.exec(
-  'CREATE TABLE orders (id TEXT PRIMARY KEY, customer TEXT, email TEXT, day TEXT, quantity INTEGER, price REAL, note TEXT)',
-);
-const insert = database.prepare(
-  'INSERT OR REPLACE INTO orders VALUES (@id, @customer, @email, @day, @quantity, @price, @note)',
-);
+const database = new DatabaseSync(path);
+database.exec('CREATE TABLE items (id TEXT PRIMARY KEY, item TEXT)');
+const insert = database.prepare('INSERT INTO items VALUES (?, ?)');
 database.exec('BEGIN');
-for await (const row of createReadStream(file).pipe(parse({ columns: true }))) insert.run(row);
+if (file.endsWith('.csv')) {
+  const { parse } = await import('csv-parse');
+  for await (const row of createReadStream(file).pipe(parse({ columns: true }))) insert.run(row.id, JSON.stringify(row));
+} else {
+  for await (const line of createInterface({ input: createReadStream(file) })) {
+    const item = JSON.parse(line);
+    insert.run(item.id, JSON.stringify(item));
+  }
+}
 database.exec('COMMIT');
 database.close();

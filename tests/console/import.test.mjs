@@ -24,19 +24,19 @@ const table = {
     { AttributeName: 'title', AttributeType: 'S' },
   ],
 };
-const KNOWN = ['year', 'title', 'imdbRating', 'votes', 'seen'];
+const KNOWN = new Map(['year', 'title', 'imdbRating', 'votes', 'seen'].map((name) => [name, undefined]));
 
 /** What a file has: its items, and what is wrong with the others. */
 async function readFile(content, decimal, into = table) {
   const file = new Blob([content]);
-  const survey = await surveyOf(file, into, KNOWN);
+  const survey = await surveyOf(file, into, KNOWN, { decimal });
   const entries = [];
-  for await (const part of entriesOf(file, survey, decimal ?? (survey.doubt && '.'))) entries.push(...part.entries);
+  for await (const part of entriesOf(file, survey)) entries.push(...part.entries);
   assert.equal(entries.length, survey.count);
   return {
     items: entries.flatMap(({ item, fault }) => (fault === undefined ? [item] : [])),
     faults: entries.flatMap(({ line, fault }) => (fault === undefined ? [] : [`${line}: ${fault}`])),
-    doubt: survey.doubt,
+    doubt: survey.doubt?.text,
     notes: survey.notes,
     changes: survey.changes,
     kind: survey.kind,
@@ -65,7 +65,6 @@ for (const [name, content] of Object.entries({
   'a byte-order mark': `\uFEFF${CSV}`,
   'UTF-16 of Windows': utf16(`\uFEFF${CSV}`),
   'UTF-16, the larger byte first': utf16(`\uFEFF${CSV}`, true),
-  'UTF-16 without a mark': utf16(CSV),
   'Windows-1252': Buffer.from(CSV, 'latin1'),
   'line ends of Windows': CSV.replaceAll('\n', '\r\n'),
   'line ends of old Macs': CSV.replaceAll('\n', '\r'),
@@ -200,6 +199,7 @@ test('what the service would refuse is known before', async () => {
 test('a file of which nothing can be read is refused with the cause', async () => {
   for (const [content, message] of [
     ['', /^The file is empty\.$/],
+    [utf16(CSV), /^The file looks like UTF-16 without a byte-order mark/],
     [' \n\n', /^The file contains only blank lines/],
     ['name;age\nAnn;7', /^This is not JSON, and no header row contains the table's key \(year, title\)\. It begins “name;age”/],
     [CSV.replace('votes', 'year'), /^Line 1: duplicate column year$/],
@@ -227,23 +227,23 @@ test('a number that could be meant in two ways is asked about, and never guessed
   assert.deepEqual([await votes('.'), await votes(',')], [{ N: '1234' }, { N: '1.234' }]);
 });
 
-test('a text among numbers leaves them numbers, and is told of', async () => {
+test('a placeholder among numbers leaves them numbers, and is told of', async () => {
   for (const [content, first] of [
     ['year;title;total\n1;a;3,50\n2;b;n/a\n3;c;12\n', '3.50'],
     ['year;title;total\n1;a;1.234,5\n2;b;n/a\n3;c;12\n4;d;n/a\n5;e;n/a\n', '1234.5'],
     ['year,title,total\n1,a,"1,250"\n2,b,n/a\n3,c,12\n', '1250'],
   ]) {
-    const { items, notes } = await readFile(content);
+    const { items, changes } = await readFile(content);
     const totals = items.slice(0, 3).map(({ total }) => total);
-    assert.deepEqual(totals, [{ N: first }, { S: 'n/a' }, { N: '12' }], content);
-    assert.match(notes.join(), /^Line 3: total is 'n\/a', a string in a column of numbers(, the first of 3)?\.$/);
+    assert.deepEqual(totals, [{ N: first }, undefined, { N: '12' }], content);
+    assert.match(changes.at(-1), /^Line 3: omitted the placeholder 'n\/a'( and 2 more)? in total\.$/);
   }
   assert.deepEqual((await readFile('year,title,total\n1,a,5\n2,b,null\n')).notes, []);
 });
 
 test('changed cells are reported for the chosen decimal separator', async () => {
-  const { changes } = await readFile('year;title;total\n1;a ;1,250\n');
-  assert.deepEqual(changes(','), [
+  const { changes } = await readFile('year;title;total\n1;a ;1,250\n', ',');
+  assert.deepEqual(changes, [
     "Line 2: removed the spaces around 'a ' in title.",
     "Line 2: converted the number format of '1,250' (to 1.250) in total.",
   ]);
@@ -309,7 +309,7 @@ test('an import shows what becomes of each item, and can be taken back', async (
   await page.getByRole('button', { name: 'Import', exact: true }).click();
   const deferral = await deferBatch(page, server, 'BatchGetItem');
   await dialog(page).getByLabel('Items to import').fill('id;at;note\na;1;first\nb;1;second\nb;;third\nc;1;=1+1\n');
-  await fates(page, /2 new.*1 existing: skipped.*1 invalid/);
+  await fates(page, /2 new.*1 existing, with other content.*1 invalid/);
   assert.ok(deferral.hasOccurred);
   await dialog(page).getByText('Line 4: invalid key: at is missing').waitFor();
   await shot(page, 'import');
@@ -332,6 +332,59 @@ test('an import shows what becomes of each item, and can be taken back', async (
   await page.close();
 });
 
+const told = (page, hasText) => page.getByTestId('notice').filter({ hasText }).waitFor();
+
+async function paste(page, text) {
+  await page.getByRole('button', { name: 'Import', exact: true }).click();
+  await dialog(page).getByLabel('Items to import').fill(text);
+}
+
+test('a key that the file has twice names both lines, and needs a choice', async () => {
+  const page = await open(`/table/${TableName}/items?q=id+%3D+twice`);
+  const text = 'id,at,note\ntwice,1,first\ntwice,2,other\ntwice,1.0,second\n';
+  const button = (name) => dialog(page).getByRole('button', { name });
+  await paste(page, text);
+  await dialog(page).getByText("Line 4: line 2 already has the key id 'twice', at '1.0', with a difference in note").waitFor();
+  assert.equal(await button('Import 2 items').isDisabled(), true);
+  await shot(page, 'import-duplicate');
+  await dialog(page).getByLabel('Skip existing items').check();
+  await button('Import 2 items').click();
+  await told(page, 'Imported 2 items into Note; skipped 1 row with a duplicate key (line 4 after line 2)');
+  assert.equal((await noteOf('twice')).note, 'first');
+  await paste(page, text);
+  await dialog(page).getByLabel('Overwrite existing items').check();
+  await button('Import 2 items').click();
+  await told(page, 'Imported 2 items into Note; 1 row replaced an earlier row with the same key (line 4 after line 2)');
+  assert.equal((await noteOf('twice')).note, 'second');
+  await page.close();
+});
+
+test("the header chooses a column's type, and the import stops at what a program has written since", async () => {
+  const page = await open(`/table/${TableName}/items?q=id+%3D+zip`);
+  const text = 'id,at,zip\nzip,1,10115\nzip,2,20095\nzip,3,80331\n';
+  const type = dialog(page).getByLabel('Type of zip');
+  await paste(page, text);
+  assert.equal(await type.inputValue(), 'N');
+  await type.selectOption('String');
+  const button = dialog(page).getByRole('button', { name: 'Import 3 items' });
+  await button.click({ trial: true });
+  await shot(page, 'import-types');
+  const Item = { id: 'zip', at: 2, note: 'by a program' };
+  await documents.put({ TableName, Item });
+  await button.click();
+  await told(page, "Imported 1 item into Note; stopped at line 3: the table already has the key id 'zip', at '2'");
+  assert.deepEqual([(await noteOf('zip')).zip, await noteOf('zip', 2), await noteOf('zip', 3)], ['10115', Item, undefined]);
+
+  await paste(page, text);
+  await fates(page, /1 already in the table.*1 existing, with other content.*1 new/);
+  assert.equal(await type.inputValue(), 'S');
+  await dialog(page).getByLabel('Skip existing items').check();
+  await dialog(page).getByRole('button', { name: 'Import 1 item' }).click();
+  await told(page, 'Imported 1 item into Note; skipped 1 item that the table already had; skipped 1 existing item');
+  assert.deepEqual([await noteOf('zip', 2), (await noteOf('zip', 3)).zip], [Item, '80331']);
+  await page.close();
+});
+
 /** More maps in each other than an item may have, which only the service counts. */
 const DEEP = `${'{"a":'.repeat(40)}1${'}'.repeat(40)}`;
 
@@ -349,6 +402,7 @@ test('what is there is left, and an item that the service refuses spoils no othe
     .getByLabel('File to import')
     .setInputFiles({ name: 'kept.jsonl', mimeType: 'text/plain', buffer: Buffer.from(lines.join('\n')) });
 
+  await dialog(page).getByLabel('Skip existing items').check();
   await fates(page, /149 new.*1 existing: skipped|1 existing: skipped.*149 new/);
   await dialog(page).getByRole('button', { name: 'Import 149 items' }).click();
   const notice =

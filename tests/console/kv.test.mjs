@@ -264,10 +264,11 @@ test('undoing a bulk delete or an import writes a new version', async () => {
   await page.getByLabel('Overwrite existing items').check();
   await press(page, 'Import 1 item');
   await drawer.told('Imported 1 item');
-  assert.deepEqual(await getRaw('bulk', 'bulk'), { pk: 'bulk', sk: 'bulk', val: 0.5 });
+  const { version: imported, ...item } = await getRaw('bulk', 'bulk');
+  assert.deepEqual([item, typeof imported], [{ pk: 'bulk', sk: 'bulk', val: 0.5 }, 'string']);
   await drawer.undo();
   const { value, version } = await kv.entry('bulk');
-  assert.deepEqual([value, new Set([...versions, version]).size], [1, 3]);
+  assert.deepEqual([value, new Set([...versions, imported, version]).size], [1, 4]);
 });
 
 test('an item that is restored from the past gets a new version', async () => {

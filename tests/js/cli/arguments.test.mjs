@@ -18,16 +18,7 @@ test('a key file may be binary, hexadecimal or base64, from any editor', () => {
   for (const key of [HEX, `0x${HEX.toUpperCase()}`, BASE64, KEY.toString('base64url')]) {
     const marked = `\ufeff${key}\r\n`;
     const commented = Buffer.from(`# März\n\n${key} # current`, 'latin1');
-    for (const content of [
-      key,
-      `${key}\n`,
-      `"${key}" \r\n`,
-      marked,
-      utf16(key),
-      utf16(marked),
-      utf16(marked).swap16(),
-      commented,
-    ])
+    for (const content of [key, `${key}\n`, `"${key}" \r\n`, marked, utf16(marked), utf16(marked).swap16(), commented])
       assert.deepEqual(parse(content), [KEY]);
     for (const separator of ['\n', '\r\n', '\r', ',', '\n\ufeff'])
       assert.deepEqual(parse(key + separator + OTHER.toString('hex')), [KEY, OTHER]);
@@ -40,6 +31,7 @@ test('the message for an invalid key file has the cause, and no part of the key'
     [`${HEX}\n${HEX.slice(1)}\n`, /line 2: found 63 hexadecimal digits/],
     [HEX.slice(0, 43), /43 hexadecimal digits/],
     [BASE64.slice(2), /a word of 42 characters/],
+    [Buffer.from(HEX, 'utf16le'), /is not text/],
     [`KEY=${HEX}`, /NAME=VALUE/],
     [`${HEX}%`, /invalid character at position 65/],
     [`-----BEGIN PRIVATE KEY-----\n${BASE64}`, /PEM/],

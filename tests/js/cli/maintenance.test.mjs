@@ -190,7 +190,7 @@ test('commands that write print the name that they have chosen first', async (t)
   const { folder, data } = await filled(t, { name: 'shop' });
   const items = join(folder, 'items.jsonl');
   await writeFile(items, '{"id":1}');
-  const importInto = (table, ...flags) => cli('import', items, '--data', data, '--table', table, ...flags);
+  const importInto = (table, ...flags) => cli('import', items, '--replace', '--data', data, '--table', table, ...flags);
   const notice = /^Using the database "shop"/;
   const [imported, failed] = [await importInto(TableName), await importInto('Missing')];
   assert.deepEqual([imported.code, failed.code], [0, 1]);

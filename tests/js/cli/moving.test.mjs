@@ -65,7 +65,7 @@ test('a table goes through each format and is the same', async () => {
     const out = join(folder, `out.${format}`);
     const exported = await run(['export', '--table', 'Movie', '--data', data, '--format', format, '--out', out]);
     assert.deepEqual(exported, { code: 0, stdout: `Exported ${count} items from Movie to ${out}\n`, stderr: '' });
-    const { code, stdout } = await run(['import', out, '--table', 'Copy', '--data', data]);
+    const { code, stdout } = await run(['import', out, '--table', 'Copy', '--data', data, '--replace']);
     assert.equal(code, 0);
     if (format === 'csv') assert.match(stdout, new RegExp(`^numeric columns: year, rating\nImported ${count}`));
     assert.deepEqual(sorted((await run(['export', '--table', 'Copy', '--data', data])).stdout), [...lines].sort());
@@ -90,7 +90,7 @@ test('a wrong checksum keeps a CSV file from being imported, and casts doubt on 
   );
   assert.match(
     await damaged('sum.jsonl.gz', '', (year, x) => JSON.stringify({ year, title: 'a', x })),
-    /Imported \d+ items .*\. Any of these items may be wrong$/m,
+    /Imported \d+ items\. .*\. Any of these items may be wrong$/m,
   );
 });
 
@@ -122,8 +122,11 @@ Resources:
   const keys = { AWS_ACCESS_KEY_ID: 'MOVER', AWS_SECRET_ACCESS_KEY: 'secret' };
   Object.assign(process.env, keys);
   try {
-    const { stdout } = await run(['import', '-', ...at], gzipSync('id,text\n1,a\n1,b\n2,\n'));
-    assert.equal(stdout, 'Imported 2 items from stdin into Notes; 1 row replaced an earlier row with the same key\n');
+    const { stdout } = await run(['import', '-', ...at, '--replace'], gzipSync('id,text\n1,a\n1,b\n2,\n'));
+    assert.equal(
+      stdout,
+      'Imported 2 items from stdin into Notes; 1 row replaced an earlier row with the same key (line 3 after line 2)\n',
+    );
     // Of two rows with one key, the later one stays.
     const variables = { AWS_ENDPOINT_URL: 'not this one', AWS_ENDPOINT_URL_DYNAMODB: server.endpoint };
     assert.deepEqual(sorted((await run(['export', '--table', 'Notes'], '', variables)).stdout), [
@@ -137,11 +140,14 @@ Resources:
 });
 
 test('tells of a text among numbers', async () => {
-  const file = await place('stray.csv', 'year,title,votes\n1,a,5\n2,b,about 6\n3,c,7\n');
+  const file = await place('stray.csv', 'year,title,votes\n1,x,5\n2,b,about 6\n3,c,7\n');
   const { code, stderr } = await run(['import', file, '--table', 'Copy', '--data', data]);
   assert.deepEqual(
     [code, stderr],
-    [0, `${file}: line 3: votes is 'about 6', a string in a column of numbers (--types votes=TYPE sets the type)\n`],
+    [
+      0,
+      `${file}: line 3: votes is 'about 6', so the numbers in this column are strings too (--types votes=TYPE sets the type)\n`,
+    ],
   );
 });
 
@@ -159,17 +165,18 @@ test('an export ends well when nobody reads on', async () => {
 
 test('after a failure, the message names the lines that are in the table', async () => {
   const rows = (year, count) => Array.from({ length: count }, (_, n) => `${year},t${n},\n`).join('');
-  const truncated = gzipSync(`year,title,x\n${rows(3, 12_000)}`, { level: 0 }).subarray(0, -1_000);
+  const lines = (year, count) => Array.from({ length: count }, (_, n) => `{"year":${year},"title":"t${n}"}\n`).join('');
+  const truncated = gzipSync(lines(3, 6_000), { level: 0 }).subarray(0, -1_000);
   const files = [
-    [`year,title,x\n${rows(1, 3_000)}1,"late`, /line 3002: a quote .*\. Imported 3,000 items \(lines 2 to 3001\)$/m],
+    [`${lines(1, 3_000)}{"year":`, /line 3001: expected .*\. Imported 3,000 items\. The table has lines 1 to 3000$/m],
     [
       `year,title,x\n${rows(2, 29)}2.0,t0,\n2,big,${'x'.repeat(410_000)}\n${rows(2, 270)}`,
-      /line 32: Item size .* \(400 KB\)\. Imported 29 items \(lines 2 to 31\); 1 row replaced/,
+      /line 32: Item size .* \(400 KB\)\. Imported 29 items; skipped 1 repeated row \(line 31 after line 2\)\. The table has lines 2 to 31$/m,
     ],
-    [truncated, /invalid gzip data: unexpected end of file\. Imported [\d,]+ items \(lines 2 to \d+\)$/m],
+    [truncated, /invalid gzip data: unexpected end of file\. Imported [\d,]+ items\. The table has lines 1 to \d+$/m],
     [
       '[{"year":4,"title":"a"},{"year":4,"title":"b","x":{"B":"?"}},{"year":4,"title":"c"}]',
-      /line 1, position 2: .* base64\. Imported 1 item \(position 1\)$/m,
+      /line 1, position 2: .* base64\. Imported 1 item\. The table has position 1$/m,
     ],
   ];
   const reported = [];
@@ -180,12 +187,15 @@ test('after a failure, the message names the lines that are in the table', async
     assert.match(stderr, message);
     reported.push(Number(/Imported ([\d,]+)/.exec(stderr)[1].replace(',', '')));
   }
+  // The cells behind a syntax error could change the types of the columns.
+  const unclosed = await run(['import', '-', '--table', 'Part', '--data', data], `year,title,x\n${rows(5, 200)}5,"late`);
+  assert.match(unclosed.stderr, /line 202: a quote .*\. No items were imported/);
   const db = await Snowglobe.open({ storage: { directory: data } });
   const { Items } = await db.documentClient().scan({ TableName: 'Part' });
   await db.close();
   assert.deepEqual(
-    reported,
-    [1, 2, 3, 4].map((year) => Items.filter((item) => item.year === year).length),
+    [...reported, 0],
+    [1, 2, 3, 4, 5].map((year) => Items.filter((item) => item.year === year).length),
   );
 });
 
@@ -204,13 +214,13 @@ test('the body of an HTTP 403 is shown, and concurrent batches are accounted for
   const { stderr } = await run(['import', '-', '--table', 'Part'], `year,title\n${rows}`, { AWS_ENDPOINT_URL: endpoint });
   assert.equal(
     stderr,
-    'snowglobe: stdin: HTTP status 403: Blocked by the proxy. Imported 75 items (lines 2 to 26, 52 to 101)\n',
+    'snowglobe: stdin: HTTP status 403: Blocked by the proxy. Imported 75 items. The table has lines 2 to 26, 52 to 101\n',
   );
   assert.match((await run(['rehearse', '--record', endpoint])).stderr, /HTTP status 403: Blocked by the proxy/);
 });
 
 test('one item is one item', async () => {
-  const file = await place('one.jsonl', '{"year":1,"title":"a"}\n');
+  const file = await place('one.jsonl', '{"year":1,"title":"one"}\n');
   const { stdout } = await run(['import', file, '--table', 'Copy', '--data', data]);
   assert.equal(stdout, `Imported 1 item from ${file} into Copy\n`);
 });

@@ -69,10 +69,11 @@ async function run(...args) {
   return stdout;
 }
 
-test('import sends the unprocessed items again', async (t) => {
+test('import sends the unprocessed items and keys again', async (t) => {
   const { url, stored } = await startEndpoint(t, [TableName]);
-  await run('import', file, '--table', TableName, '--endpoint', url);
+  await run('import', file, '--table', TableName, '--endpoint', url, '--replace');
   assert.deepEqual(await stored(), ITEMS);
+  assert.match(await run('import', file, '--table', TableName, '--endpoint', url), /skipped 30 items/);
 });
 
 test('export reads every page', async (t) => {

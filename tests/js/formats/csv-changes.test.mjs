@@ -55,6 +55,7 @@ test('each kind of change is reported once', async () => {
     ['id,x\na,"1,250"\nb,(3)', { N: '1250' }, "2: converted the number format of '1,250' (to 1250) and 1 more in x"],
     ['id;x\na;1.200\nb;3,5', { N: '1200' }, "2: converted the number format of '1.200' (to 1200) and 1 more in x"],
     ['id,x\na,"1,250"\nb,p\nc,q', { S: '1,250' }],
+    ['id,x\na,5\nb,\\N\nc,-', { N: '5' }, "3: omitted the placeholder '\\N' and 1 more in x"],
     [',ID,x\n0,a,b', { S: 'b' }, "1: renamed 'ID' to id", "2: skipped the row number '0'"],
     ['id,x\n--,--\na,b\nid,x\n,', { S: 'b' }, "2: skipped the row '--,--' and 1 more"],
   ])

@@ -2,19 +2,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readAll, tableWith } from '../support/item-files.mjs';
+import { generator } from '../support/random.mjs';
 
 const table = tableWith({ id: 'S' });
 const quoted = (cell) => `"${cell.replaceAll('"', '""')}"`;
 const strings = (cells) => cells.map((S) => ({ S }));
 
 /** The values of a column with these cells, and the warnings about it. */
-async function column(cells, options = {}, delimiter = ',') {
+async function column(cells, options = {}, delimiter = ',', into = table) {
   const rows = [['id', 'x'], ...cells.map((cell, index) => [`k${index}`, quoted(cell)])];
   let warnings;
   const onColumns = (columns) => {
     warnings = columns.warnings.map(({ line, reason, remedy }) => `${line}: ${reason} (${remedy})`);
   };
-  const items = await readAll(rows.map((row) => row.join(delimiter)).join('\n'), table, { ...options, onColumns });
+  const items = await readAll(rows.map((row) => row.join(delimiter)).join('\n'), into, { ...options, onColumns });
   return { values: items.map(({ x }) => x), warnings };
 }
 
@@ -35,8 +36,7 @@ test('a quoted cell of DynamoDB JSON with leading spaces stays a string, with a 
   for (const cell of ['[{"S":"red"}]', '{"a":{"N":"1"}}', '{"SS":["a"]}', '{"N":"1"}']) {
     const padded = ` ${cell} `;
     for (const [others, line, reason] of [
-      [[cell, cell], 4, 'a string in a column of JSON values'],
-      [['[1]', '[2]'], 4, 'a string in a column of JSON values'],
+      [[cell, cell], 4, 'which is a string because of its surrounding spaces'],
       [[padded], 2, 'which is a string because of its surrounding spaces, the first of 2'],
       [Array.from({ length: 1_001 }, (_, n) => `a${n}`), 1_003, 'which is a string because of its surrounding spaces'],
     ]) {
@@ -68,9 +68,10 @@ test('rules and footers are not items', async () => {
   assert.deepEqual(await readAll('id\n--\n(2 rows)', table), [{ id: { S: '--' } }, { id: { S: '(2 rows)' } }]);
 });
 
-test('a short last row gets a warning, unless other rows are short too', async () => {
+test('a total gets a warning, and so does a short last row, unless other rows are short too', async () => {
   for (const [text, expected] of [
     ['id,x,y\na,1,2\nb,3', [3]],
+    ['id,x,y\na,b,2\nTotal,,2', [3]],
     ['id,x,y\na,1\nb,3', []],
     ['id,x,y\na,1\nb,3,4', []],
   ]) {
@@ -81,24 +82,85 @@ test('a short last row gets a warning, unless other rows are short too', async (
 });
 
 test('a column that could have another type gets a warning', async () => {
-  for (const [cells, warning, values = strings(cells)] of [
+  for (const [cells, warning] of [
     [['12', '14', '12a'], "4: x is '12a', so the numbers in this column are strings too (types)"],
     [['QQ', '12E3', '1.10'], "2: x is 'QQ', so the numbers in this column are strings too (types)"],
-    [['3,50', '4'], "2: x is '3,50', so the numbers in this column are strings too (decimal)"],
+    [['3,50', '4.5'], "2: x is '3,50', so the numbers in this column are strings too (decimal)"],
+    [['4.10', '5.04', '6.06 LTS'], "4: x is '6.06 LTS', so the numbers in this column are strings too (types)"],
+    [['38', '40', 'n/a', 'XL', '42'], "5: x is 'XL', so the numbers in this column are strings too (types)"],
+    [['1', '2', '#ff0000'], "4: x is '#ff0000', so the numbers in this column are strings too (types)"],
+    [['1', '2', '+15550100123'], "4: x is '+15550100123', so the numbers in this column are strings too (types)"],
+    [['{"a":1}', '{"b":2}', 'text'], "4: x is 'text', so the JSON values in this column are strings too (types)"],
+    [['TRUE', 'false', '1'], "4: x is '1', so the Booleans in this column are strings too (types)"],
     [['{"a","b"}', '{"c"}'], `2: x is '{"a","b"}', which is a string unless the column has the type SS, NS or BS (types)`],
     [['Smith', 'null'], "3: x is 'null', which is a string in a column of strings (nullText)"],
-    [
-      ['5', 'n/a', '-'],
-      "3: x is 'n/a', a string in a column of numbers, the first of 2 (types)",
-      [{ N: '5' }, ...strings(['n/a', '-'])],
-    ],
-    [
-      ['TRUE', 'false', '1'],
-      "4: x is '1', a string in a column of Booleans (types)",
-      [{ BOOL: true }, { BOOL: false }, { S: '1' }],
-    ],
   ])
-    assert.deepEqual(await column(cells), { values, warnings: [warning] });
+    assert.deepEqual(await column(cells), { values: strings(cells), warnings: [warning] });
+});
+
+test('placeholders are omitted, except among strings', async () => {
+  assert.deepEqual((await column(['90', '\\N', '45', '#DIV/0!'])).values, [{ N: '90' }, undefined, { N: '45' }, undefined]);
+  assert.deepEqual((await column(['true', '-', 'null'])).values, [{ BOOL: true }, undefined, { NULL: true }]);
+  assert.deepEqual((await column(['DE', 'NA', '-'])).values, strings(['DE', 'NA', '-']));
+});
+
+test('amounts as banks write them', async () => {
+  for (const [delimiter, cells, numbers] of [
+    [';', ['-12,50', '+40,00', '-3,10'], [-12.5, 40, -3.1]],
+    [';', ['+40,00', '+3,10'], [40, 3.1]],
+    [',', ['+2500000', '-3'], [2_500_000, -3]],
+    [';', ['950,00', '1 234,50', '12,00'], [950, 1234.5, 12]],
+    [',', ['1,250', '0,750', '2,125'], [1.25, 0.75, 2.125]],
+    [',', ['-8,78', '750,00'], [-8.78, 750]],
+    [',', ['1,250', '12,500'], [1250, 12_500]],
+  ]) {
+    const { values } = await column(cells, {}, delimiter);
+    assert.deepEqual(
+      values.map(({ N }) => Number(N)),
+      numbers,
+    );
+  }
+  for (const cells of [['+15550100123', '+4930123456'], ['+1', '+49'], ['1,2', '3,4,5'], ['123 456']])
+    assert.deepEqual((await column(cells)).values, strings(cells));
+  await assert.rejects(readAll('id,tags,weight\na,"1,2",1.250', table), { column: 'weight', remedy: 'decimal' });
+});
+
+test("an inferred column takes the type of the table's attribute", async () => {
+  const into = (type, cells, options) => column(cells, options, ',', { ...table, known: new Map([['x', type]]) });
+  for (const [type, cells, values, options] of [
+    ['S', ['10115', 'true'], strings(['10115', 'true'])],
+    ['N', ['+49', 'n/a'], [{ N: '49' }, undefined]],
+    ['SS', ['{"a"}'], [{ SS: ['a'] }]],
+    ['N', ['007'], strings(['007']), { types: { x: 'S' } }],
+    // Exports of several types, and of nulls.
+    ['N', ['XL', '{"N":"5"}'], [{ S: 'XL' }, { N: '5' }]],
+    ['S', ['null'], [{ NULL: true }]],
+  ])
+    assert.deepEqual(await into(type, cells, options), { values, warnings: [] });
+  await assert.rejects(into('N', ['10115', '01067']), {
+    message: "line 3: x is '01067', but a number in the table's items",
+    remedy: 'types',
+  });
+});
+
+test('a random column has one type', async () => {
+  const cells = ['5', '-3', '4.10', '007', '1,250', '3,5', '+49', '+15550100123', '(2)', '1 234,5', '1e3', '9'.repeat(40)];
+  cells.push('true', 'n/a', ' ', 'null', '[1]', '{"a":1}', ' [1]', 'XL', '"300"', '10.100.100.255', '');
+  for (let seed = 1; seed <= 500; seed += 1) {
+    const { below, pick } = generator(seed);
+    const chosen = Array.from({ length: 1 + below(4) }, () => pick(cells));
+    const { values } = await column(chosen, {}, pick([',', ';'])).catch((error) => {
+      assert.equal(error.remedy, 'decimal', `seed ${seed}: ${error.message}`);
+      return { values: [] };
+    });
+    const types = new Set(values.flatMap((value) => Object.keys(value ?? {})).map((type) => (type === 'L' ? 'M' : type)));
+    if (types.has('S'))
+      assert.deepEqual(
+        values,
+        chosen.map((cell) => (cell ? { S: cell.replace('"300"', '300') } : undefined)),
+      );
+    else assert.ok(types.difference(new Set(['NULL'])).size <= 1, `seed ${seed}: ${chosen}`);
+  }
 });
 
 test('options settle the type', async () => {
@@ -148,7 +210,7 @@ test('the last rows of a long file count like the first', async () => {
   const late = async (early, cells) => (await column([...Array(15_000).fill(early), ...cells], {}, ';')).values.slice(-3);
   assert.deepEqual(await late('', ['3,50', '4']), [undefined, { N: '3.50' }, { N: '4' }]);
   assert.deepEqual(await late('1.200', ['3,50', '4']), [{ N: '1200' }, { N: '3.50' }, { N: '4' }]);
-  assert.deepEqual(await late('5', ['007', '4']), strings(['5', '007', '4']));
+  for (const odd of ['007', 'XL']) assert.deepEqual(await late('5', ['4', odd]), strings(['5', '4', odd]));
 });
 
 test("lists and maps from AWS's console are DynamoDB JSON without the outer type", async () => {

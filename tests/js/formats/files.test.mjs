@@ -28,7 +28,6 @@ describe('separated values', () => {
     'with the line ends of Windows': clean.replace(/\n(?!film)/g, '\r\n'),
     'with a byte-order mark': `\ufeff${clean}`,
     'in UTF-16': Buffer.from(`\ufeff${clean}`, 'utf16le'),
-    'in UTF-16 without a mark': Buffer.from(clean, 'utf16le'),
     'with semicolons':
       'sep=;\r\nyear;title;rating;seen\r\n2013;Rush;8.1;TRUE\r\n1995;"Heat, ""the""\nfilm";8.3;FALSE\r\n2008;Burn;;FALSE',
     'with tabs':
@@ -42,7 +41,7 @@ describe('separated values', () => {
     'with names as spreadsheets write them': clean.replace('year,title', 'YEAR, Title '),
     'with commas before decimals': clean.replaceAll(',', ';').replace('Heat;', 'Heat,').replaceAll('8.', '8,'),
     'copied with the lines around it': `\`\`\`csv\n${clean}\`\`\`\n`,
-    'in UTF-16, with a title in Japanese above the header': Buffer.from(`映画\n${clean}`, 'utf16le'),
+    'in UTF-16, with a title in Japanese above the header': Buffer.from(`\ufeff映画\n${clean}`, 'utf16le'),
     'with spaces in the quotes around numbers': clean.replace('8.1', '" 8.1 "'),
     'with numbers before the rows, as pandas and R write them': clean
       .replace('year', ',year')
@@ -81,16 +80,17 @@ describe('separated values', () => {
     assert.deepEqual((await read(`${text}1995;Heat;1.234,5\n`))[0].votes, { N: '1.234' });
   });
 
-  test('a text among numbers leaves them numbers, however they are written', async () => {
+  test('a placeholder among numbers leaves them numbers, however they are written', async () => {
     const table = { keys: ['id'], types: new Map([['id', 'S']]) };
     const totals = async (text, options = {}) => {
       const strays = [];
-      const onColumns = ({ warnings }) => strays.push(...warnings.map(({ line }) => line));
+      const onColumns = ({ changes }) =>
+        strays.push(...changes.filter(({ reason }) => /^omitted/.test(reason)).map(({ line }) => line));
       const items = await read(text, { ...options, onColumns }, { table, length: 65_536 });
       return [items.map(({ total }) => total), strays];
     };
     const stray = 3;
-    const mixed = [{ N: '3.50' }, { S: 'n/a' }, { N: '12' }];
+    const mixed = [{ N: '3.50' }, undefined, { N: '12' }];
     assert.deepEqual(await totals('id;total\na;3,50\nb;n/a\nc;12\n'), [mixed, [stray]]);
     assert.deepEqual(await totals('id;total\na;3,50\nb;n/a\nc;n/a\nd;n/a\n'), [
       [mixed[0], mixed[1], mixed[1], mixed[1]],
@@ -98,7 +98,7 @@ describe('separated values', () => {
     ]);
     assert.deepEqual(await totals('id,total\na,"3,50"\nb,n/a\nc,12\n', { decimal: ',' }), [mixed, [stray]]);
     assert.deepEqual(await totals('id,total\na,"1,250"\nb,n/a\nc,"1,2"\nd,5\n'), [
-      [{ N: '1250' }, { S: 'n/a' }, { S: '1,2' }, { N: '5' }],
+      [{ N: '1.250' }, undefined, { N: '1.2' }, { N: '5' }],
       [stray],
     ]);
     assert.deepEqual(await totals('id,total\na,"1,2"\nb,5\n', { types: { total: 'N' } }), [[{ N: '1.2' }, { N: '5' }], []]);
@@ -162,6 +162,7 @@ describe('separated values', () => {
       zip('[Content_Types].xml'),
       /^this is an office document, such as an Excel workbook\. Save .* as CSV$/,
     ],
+    ['UTF-16 without a byte-order mark', Buffer.from(clean, 'utf16le'), /^the file has zero bytes, like UTF-16 without/],
     ['an old Excel workbook', Buffer.from('d0cf11e0a1b11ae1', 'hex'), /^this is an office document/],
     ['a data file of DynamoDB Local', 'SQLite format 3\0', /^this is a SQLite database, .* DynamoDB Local.* snowglobe copy/],
     ['a zip archive', zip('films.csv'), /^this is a zip archive\. Extract it first$/],
@@ -173,6 +174,7 @@ describe('separated values', () => {
   test('an encoding can be named', async () => {
     const bytes = Buffer.from(clean.replace('Burn', 'Am\u00e9lie'), 'latin1');
     assert.equal((await read(bytes, { encoding: 'windows-1252' }))[2].title.S, 'Am\u00e9lie');
+    assert.deepEqual(await read(Buffer.from(clean, 'utf16le'), { encoding: 'utf-16le' }), all);
   });
 });
 

@@ -7,6 +7,7 @@ import { readAll, tableWith, writeAll } from '../support/item-files.mjs';
 import { generator } from '../support/random.mjs';
 
 const { CsvParser } = await load('base/formats/csv-parser.js');
+const { storedAttributes } = await load('base/formats/stored-attributes.js');
 
 const SEEDS = Number(process.env.ROUND_TRIP_SEEDS ?? scaled(50, 250));
 const FORMATS = ['csv', 'json', 'jsonl', 'dynamodb'];
@@ -27,6 +28,10 @@ const FRAGMENTS = [
     'True',
     'null',
     'n/a',
+    '\\N',
+    '#',
+    '# ',
+    '1 234,5',
     '0',
     '007',
     '1.10',
@@ -89,9 +94,13 @@ for (const format of FORMATS) {
     for (let seed = 1; seed <= SEEDS; seed += 1) {
       const { table, pages, chunkBytes } = randomTable(seed);
       const file = writeAll(format, pages, table);
-      const onColumns = ({ warnings }) => assert.deepEqual(warnings, []);
+      // A string that is DynamoDB JSON between spaces gets a warning, although it is read back unchanged.
+      const isUnexpected = ({ reason }) => !reason.includes('because of its surrounding spaces');
+      const onColumns = ({ warnings }) => assert.deepEqual(warnings.filter(isUnexpected), []);
       try {
-        assert.deepEqual(await readAll(file, table, { onColumns }, chunkBytes), pages.flat());
+        // Into an empty table, and into one whose sampled items are the first few of the file.
+        for (const known of [undefined, storedAttributes(pages.flat().slice(0, 2))])
+          assert.deepEqual(await readAll(file, { ...table, known }, { onColumns }, chunkBytes), pages.flat());
       } catch (cause) {
         assert.fail(`seed ${seed}, keys ${table.keys}: ${cause.message}\n${file}`);
       }
@@ -124,6 +133,7 @@ test('damaged files are read or rejected with a FileError', async () => {
     const { below, pick } = generator(-seed);
     const { table, pages } = randomTable(seed);
     let file = writeAll(pick(FORMATS), pages, table);
+    if (below(4) === 0) file = file.replaceAll(',', '\t');
     for (let edits = 1 + below(3); edits > 0; edits -= 1) {
       const at = below(file.length);
       file = file.slice(0, at) + pick(FRAGMENTS) + file.slice(at + below(5));

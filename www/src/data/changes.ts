@@ -1,6 +1,10 @@
 // What differs between two items, attribute by attribute, and item after item made of such differences.
+import { isSame } from '../../../pkg-config/src/base/formats/item-equality.js';
 import type { AttributeValue, Item } from '../backend/backend.js';
 import { valueIn } from './table.js';
+
+export { isSame, isSameItem } from '../../../pkg-config/src/base/formats/item-equality.js';
+export { comparableNumber } from '../../../pkg-config/src/base/formats/numbers.js';
 
 /** One attribute that is to change, or one in a map: `['awards', 'oscars']`. A value is undefined where there is none. */
 export interface Difference {
@@ -71,53 +75,6 @@ export function clashesIn(now: Item, wanted: readonly Difference[]): readonly Di
 /** What takes differences back. */
 export function reversed(made: readonly Difference[]): readonly Difference[] {
   return made.map(({ path, was, wanted }) => ({ path, was: wanted, wanted: was }));
-}
-
-/** True for values that DynamoDB holds for equal: 1.0 is 1, and a set has no order. */
-export function isSame(one: AttributeValue | undefined, other: AttributeValue | undefined): boolean {
-  if (one === other) return true;
-  const [type, content] = Object.entries(one ?? {})[0] ?? [];
-  if (type === undefined || other === undefined || !Object.hasOwn(other, type)) return false;
-  const against = other[type];
-  switch (type) {
-    case 'N':
-      return comparableNumber(content as string) === comparableNumber(against as string);
-    case 'NS':
-      return hasSameMembers((content as string[]).map(comparableNumber), (against as string[]).map(comparableNumber));
-    case 'SS':
-    case 'BS':
-      return hasSameMembers(content as string[], against as string[]);
-    case 'L':
-      return isSameList(content as AttributeValue[], against as AttributeValue[]);
-    case 'M':
-      return isSameItem(content as Item, against as Item);
-    default:
-      return content === against;
-  }
-}
-
-export function isSameItem(one: Item, other: Item): boolean {
-  const names = Object.keys(one);
-  return (
-    one === other ||
-    (names.length === Object.keys(other).length && names.every((name) => isSame(valueIn(one, name), valueIn(other, name))))
-  );
-}
-
-function isSameList(one: readonly AttributeValue[], other: readonly AttributeValue[]): boolean {
-  return one.length === other.length && one.every((value, place) => isSame(value, other[place]));
-}
-
-function hasSameMembers(one: readonly string[], other: readonly string[]): boolean {
-  const members = new Set(other);
-  return one.length === other.length && one.every((member) => members.has(member));
-}
-
-/** A number can be written in many ways: 10, 10.0 and 1e1 are one. */
-export function comparableNumber(number: string): string {
-  const { isNegative, digits, exponent } = digitsOf(number) ?? {};
-  if (digits === undefined) return number;
-  return digits === '' ? '0' : `${isNegative ? '-' : ''}${digits}e${exponent}`;
 }
 
 /** The significant digits of a number, which are a whole number times ten to the `exponent`; undefined for what is no number. */

@@ -6,6 +6,7 @@ const DESCRIPTIONS = {
   backslashes: 'removed the escaping backslashes from',
   json: 'decoded the JSON in',
   number: 'converted the number format of',
+  placeholder: 'omitted the placeholder',
   rowNumber: 'skipped the row number',
   row: 'skipped the row',
 } as const;

@@ -1,20 +1,21 @@
 // Converts the cells of a CSV file by the declared or inferred types of their columns.
 import { isBoolean, parseJsonCell, parseSetCell, parseStringCell, startsLikeJson, typedValue } from './csv-cells.js';
 import { type Change, ChangeTally, summarize } from './csv-changes.js';
-import { type Cell, ColumnStatistics, type InferredType } from './csv-inference.js';
+import { findAmbiguity, findContradiction, inferDecimal, wrongSeparator } from './csv-decimal.js';
+import { type Cell, ColumnStatistics, type InferredType, isPlaceholder } from './csv-inference.js';
 import type { CsvLayout } from './csv-layout.js';
-import type { Row } from './csv-parser.js';
+import { type Row, surplusCell } from './csv-parser.js';
 import { FileError, type Remedy } from './file-error.js';
 import { type AttributeType, type AttributeValue, attributeOf, isTyped } from './item.js';
 import {
   type DecimalSeparator,
   fitsNumberType,
-  isJsonNumber,
   isPlainNumber,
   normalizeNumber,
   numberText,
   possibleSeparators,
 } from './numbers.js';
+import type { TableKeys } from './reader.js';
 import { excerpt } from './visible.js';
 
 export interface ColumnOptions {
@@ -31,6 +32,8 @@ export interface Column {
   readonly isDeclared: boolean;
   /** Whether it is a key attribute of the table or an index. */
   readonly isKey: boolean;
+  /** The type of the attribute in the table's items. */
+  readonly storedType: AttributeType | undefined;
   type: AttributeType | InferredType;
   /** Whether the spaces around unquoted cells belong to the value. */
   readonly keepsSpaces: boolean;
@@ -69,35 +72,32 @@ export class Columns {
   /** By position; undefined for a column without a name. */
   readonly all: readonly (Column | undefined)[];
   private decimal: DecimalSeparator = '.';
-  /** Names the number from which a decimal point was inferred, for errors about a decimal comma. */
-  private evidence = '';
-  /** The decimal separators that are plausible in this file. */
-  private readonly candidates: readonly DecimalSeparator[];
-  /** The number of rows with fewer cells than the header, and the line of the last row if it is one of them. */
+  /** The number of rows with fewer cells than the header. */
   private shortRows = 0;
-  private shortLastLine: number | undefined;
+  private lastRow: Row | undefined;
   private readonly skipped = new ChangeTally();
+  private readonly keyPositions: readonly number[];
 
   constructor(
     readonly layout: CsvLayout,
-    definitions: ReadonlyMap<string, AttributeType>,
+    { keys, types: definitions, known }: TableKeys,
     private readonly options: ColumnOptions = {},
   ) {
     const specified = new Map(Object.entries(options.types ?? {}));
-    // Locales with a decimal comma use another delimiter.
-    this.candidates = layout.delimiter === ',' && options.decimal !== ',' ? ['.'] : ['.', ','];
+    this.keyPositions = keys.map((key) => layout.columns.indexOf(key));
     this.all = layout.columns.map((name, index) => {
       if (name === undefined) return undefined;
       const given = specified.get(name) ?? specified.get(layout.header[index]!);
       const type = given ?? definitions.get(name) ?? layout.types?.[index];
       const changes = new ChangeTally(name);
-      const statistics = new ColumnStatistics(type === 'N' ? ['.', ','] : this.candidates, changes);
+      const statistics = new ColumnStatistics(changes);
       const keepsSpaces = given === 'S' && !layout.isPadded;
       return {
         name,
         type: type ?? 'S',
         isDeclared: type !== undefined,
         isKey: definitions.has(name),
+        storedType: known?.get(name),
         keepsSpaces,
         statistics,
         changes,
@@ -119,8 +119,10 @@ export class Columns {
 
   sample(row: Row): void {
     const { line, cells, padded, escaped } = row;
-    this.shortLastLine = cells.length < this.all.length ? line : undefined;
-    if (this.shortLastLine !== undefined) this.shortRows += 1;
+    this.lastRow = row;
+    if (cells.length < this.all.length) this.shortRows += 1;
+    // A row that will be rejected, such as a total or one with shifted cells, says nothing about the types.
+    if (this.keyPositions.some((index) => !cells[index]) || surplusCell(cells, this.all.length) !== undefined) return;
     for (let index = 0; index < cells.length; index += 1) {
       const column = this.all[index];
       const cell = this.cellAt(row, index);
@@ -145,32 +147,36 @@ export class Columns {
     return (isDeclared ? declaredValue(json, type) : typedValue(json)) !== undefined;
   }
 
-  /** Sets the types and the file's decimal separator. @throws FileError if no separator is specified and the numbers are ambiguous */
-  resolve(specified = this.options.decimal): void {
-    for (const column of this.all) if (column?.isDeclared === false) column.type = column.statistics.type;
-    const numeric = this.all.flatMap((column) => (column?.type === 'N' ? [column.statistics] : []));
-    const has = (separator: DecimalSeparator): boolean => numeric.some(({ separators }) => separators.has(separator));
-    this.decimal = specified ?? (has(',') && !has('.') ? ',' : '.');
-    const source = this.all.find((column) => column?.type === 'N' && column.statistics.separators.has('.'));
-    const cell = specified === undefined ? source?.statistics.separators.get('.') : undefined;
-    this.evidence = cell === undefined ? '' : `, because ${source?.name} is ${cell.text} in line ${cell.line}`;
-    if (specified !== undefined || has(',') || has('.') || this.layout.delimiter === ',') return;
-    const ambiguous = numeric.find(({ firstAmbiguous }) => firstAmbiguous !== undefined)?.firstAmbiguous;
-    if (ambiguous === undefined) return;
-    const { line, text } = ambiguous;
-    const reason = `${text} could be ${normalizeNumber(text, '.')} or ${normalizeNumber(text, ',')}`;
-    throw new FileError(line, reason, 'decimal', 'Specify the decimal separator');
+  /** Sets the types and the file's decimal separator. Returns the error, if the user has to choose one of them. */
+  resolve(): FileError | undefined {
+    const { decimal: specified } = this.options;
+    const { delimiter } = this.layout;
+    const inferred = this.all.filter((column): column is Column => column?.isDeclared === false);
+    const numeric = (): Column[] => this.all.filter((column): column is Column => column?.type === 'N');
+    for (const column of inferred) column.type = adoptedType(column) ?? column.statistics.type;
+    this.decimal = specified ?? inferDecimal(numeric());
+    // Between commas and beside decimal points, `"1,2"` is a list.
+    if (delimiter === ',' && this.decimal === '.')
+      for (const column of inferred)
+        if (column.type === 'N' && !adoptedType(column) && column.statistics.separators.has(',')) column.type = 'S';
+    return (
+      inferred.map(findStoredMismatch).find(Boolean) ??
+      findContradiction(numeric(), this.decimal, specified !== undefined) ??
+      (specified === undefined ? findAmbiguity(numeric(), delimiter) : undefined)
+    );
   }
 
-  /** Describes the columns whose cells suggest more than one type, and a last row that may be truncated. */
+  /** Describes the columns whose cells suggest more than one type, and a last row that may be truncated or a total. */
   get warnings(): ColumnWarning[] {
     const warnings = this.all.flatMap((column) => (column === undefined || column.isDeclared ? [] : warningsOf(column)));
+    if (this.lastRow === undefined) return warnings;
+    const { line, cells } = this.lastRow;
     // Some programs omit empty cells at the end of every row.
-    if (this.shortRows === 1 && this.shortLastLine !== undefined)
-      warnings.push({
-        line: this.shortLastLine,
-        reason: 'the last row has fewer cells than the header, so the file may be truncated',
-      });
+    if (this.shortRows === 1 && cells.length < this.all.length)
+      warnings.push({ line, reason: 'the last row has fewer cells than the header, so the file may be truncated' });
+    // It is not skipped, because an item may have that key.
+    if (/^(?:(?:grand )?totals?|sum):?$/i.test(cells[0]!) && cells.some((cell) => cell === ''))
+      warnings.push({ line, reason: 'the last row looks like a total, but is read as an item' });
     return warnings;
   }
 
@@ -198,15 +204,17 @@ export class Columns {
     const { all } = changes;
     const { first, count } = statistics.pointed;
     if (this.decimal === ',' && first !== undefined) all.push({ kind: 'number', column: name, ...first, count });
-    const hasStrings = type === 'S' || (!isDeclared && statistics.mismatches(statistics.type, true).count > 0);
+    const { placeholders } = statistics;
+    if (!isDeclared && type !== 'S' && placeholders.first !== undefined)
+      all.push({ kind: 'placeholder', column: name, ...placeholders.first, count: placeholders.count });
     return all.flatMap((change) => {
       if (change.kind === 'number')
         return type === 'N' ? [{ ...change, result: normalizeNumber(numberText(change.text)!, this.decimal) }] : [];
-      return hasStrings || (change.kind !== 'spaces' && !isDeclared) ? [change] : [];
+      return type === 'S' || (change.kind !== 'spaces' && !isDeclared) ? [change] : [];
     });
   }
 
-  /** Returns undefined for an empty cell and in a column without a name. @throws FileError */
+  /** Returns undefined for an empty cell, a placeholder, and in a column without a name. @throws FileError */
   parse(cell: string, index: number, line: number): AttributeValue | undefined {
     const column = this.all[index];
     if (cell === '' || column === undefined) return undefined;
@@ -215,14 +223,15 @@ export class Columns {
     const { name, type, isDeclared } = column;
     if (type === 'S' && !startsLikeJson(cell)) return { S: cell };
     if (type === 'N' && this.decimal === '.' && isPlainNumber(cell)) return { N: cell };
+    if (!isDeclared && type !== 'S' && cell !== 'null' && isPlaceholder(cell)) return undefined;
     const json = parseJsonCell(cell);
     if (json instanceof Error && type !== 'S') throw new FileError(line, `${name}: ${json.message}`);
     const explicit = json === undefined ? undefined : isDeclared ? declaredValue(json, type) : typedValue(json);
     const value = explicit ?? this.parseBare(cell, json, column, line);
     if (value !== undefined) return value;
     if (cell === 'null' && !column.isKey) return { NULL: true };
-    if (isDeclared) throw new FileError(line, `${name} must be a ${NOUNS[type]}, but is '${excerpt(cell)}'`);
-    return { S: parseStringCell(cell) };
+    const reason = `${name} must be a ${NOUNS[type]}, but is '${excerpt(cell)}'`;
+    throw isDeclared ? new FileError(line, reason) : new FileError(line, reason, 'types', undefined, name);
   }
 
   /** Returns undefined if the cell is not of the column's type. */
@@ -260,13 +269,8 @@ export class Columns {
     if (text === undefined || !(isDeclared || fitsNumberType(text))) return undefined;
     const separators = possibleSeparators(text);
     if (separators.includes(this.decimal)) return { N: normalizeNumber(text, this.decimal) };
-    if (isJsonNumber(text) && (this.decimal === '.' || !text.includes('.'))) return { N: text };
-    if (!isJsonNumber(text) && !separators.some((separator) => this.candidates.includes(separator))) return undefined;
-    throw new FileError(
-      line,
-      `${name} is ${text}, but the file's decimal separator is '${this.decimal}'${this.evidence}`,
-      'decimal',
-    );
+    if (separators.length === 0) return undefined;
+    throw wrongSeparator(name, line, text, this.decimal);
   }
 }
 
@@ -275,31 +279,42 @@ function declaredValue(json: unknown, type: Column['type']): AttributeValue | un
   return isTyped(json) && Object.hasOwn(json, type) ? json : undefined;
 }
 
-const stringAmong = (type: InferredType): string => `a string in a column of ${NOUNS[type]}s`;
+/** The type that an inferred column takes from the table. An export of several types states them, and one of nulls has none. */
+function adoptedType({ storedType, statistics }: Column): Column['type'] | undefined {
+  if (statistics.typedCells > 0 || statistics.type === 'NULL') return undefined;
+  return storedType === 'L' || storedType === 'M' ? 'JSON' : storedType;
+}
+
+/** The error for the first cell that does not have the type of the table's attribute. Sets and binary values are checked row by row. */
+function findStoredMismatch({ name, type, storedType, statistics }: Column): FileError | undefined {
+  const cell = type === 'N' || type === 'BOOL' || type === 'JSON' ? statistics.mismatches(type).first : undefined;
+  if (cell === undefined || storedType === undefined) return undefined;
+  const reason = `${name} is '${excerpt(cell.text)}', but a ${NOUNS[storedType]} in the table's items`;
+  return new FileError(cell.line, reason, 'types', undefined, name);
+}
+
 const firstOf = (count: number): string => (count > 1 ? `, the first of ${count.toLocaleString('en')}` : '');
 
-function warningsOf({ name, statistics }: Column): ColumnWarning[] {
+/** Explains why a column has strings, if the user may expect another type. */
+function warningsOf(column: Column): ColumnWarning[] {
+  const { name, type, statistics } = column;
+  if (type !== 'S') return [];
   const warning = (cell: Cell | undefined, consequence: string, remedy: Remedy): ColumnWarning[] =>
     cell === undefined
       ? []
       : [{ line: cell.line, column: name, reason: `${name} is '${excerpt(cell.text)}', ${consequence}`, remedy }];
-  const { type, runnerUp, firstNull, firstString, paddedTyped, isMostlyTyped } = statistics;
-  const expected = type === 'S' ? runnerUp : type;
-  const padding = isMostlyTyped ? stringAmong('JSON') : 'which is a string because of its surrounding spaces';
-  const strings =
-    type === 'S'
-      ? [
-          ...warning(paddedTyped.first, padding + firstOf(paddedTyped.count), 'types'),
-          ...warning(firstNull, 'which is a string in a column of strings', 'nullText'),
-        ]
-      : [];
+  const { runnerUp, firstNull, firstString, paddedTyped } = statistics;
+  const strings = [
+    ...warning(paddedTyped.first, `which is a string because of its surrounding spaces${firstOf(paddedTyped.count)}`, 'types'),
+    ...warning(firstNull, 'which is a string in a column of strings', 'nullText'),
+  ];
+  if (adoptedType(column) !== undefined) return strings;
   // Sets are not inferred: PostgreSQL writes arrays in the same way, and those can have duplicates.
-  if (type === 'S' && firstString?.text.startsWith('{') && parseSetCell(firstString.text) !== undefined)
+  if (firstString?.text.startsWith('{') && parseSetCell(firstString.text) !== undefined)
     return [...warning(firstString, 'which is a string unless the column has the type SS, NS or BS', 'types'), ...strings];
-  if (expected === undefined) return strings;
-  const { count, first } = statistics.mismatches(expected, type !== 'S');
-  const hasDecimalComma = expected === 'N' && possibleSeparators(first?.text ?? '').includes(',');
-  const consequence =
-    type === 'S' ? `so the ${NOUNS[expected]}s in this column are strings too` : stringAmong(type) + firstOf(count);
-  return [...warning(first, consequence, hasDecimalComma ? 'decimal' : 'types'), ...strings];
+  if (runnerUp === undefined) return strings;
+  const consequence = `so the ${NOUNS[runnerUp]}s in this column are strings too`;
+  const { first } = statistics.mismatches(runnerUp);
+  if (first === undefined) return [...warning(statistics.separators.get(','), consequence, 'decimal'), ...strings];
+  return [...warning(first, consequence, 'types'), ...strings];
 }

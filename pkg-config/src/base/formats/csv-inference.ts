@@ -1,5 +1,5 @@
 // Infers the type of a CSV column. Only the whole column shows whether 1,234 is a thousand, and whether 123 is an identifier like 00123.
-import { isBoolean, parseJsonCell, parseStringCell, typedValue } from './csv-cells.js';
+import { isBoolean, parseJsonCell, typedValue } from './csv-cells.js';
 import type { ChangeTally } from './csv-changes.js';
 import {
   type DecimalSeparator,
@@ -18,18 +18,18 @@ export interface Cell {
   readonly text: string;
 }
 
-/** Placeholders for a missing value. They do not determine a column's type. */
-const PLACEHOLDER = /^(?:n\/?a|n\.a\.|nan|nil|none|null|unknown|missing|tbd|\\N|[-\u2013\u2014?.]+|#[a-z/0]+[!?]?)$/i;
-/** An identifier such as `AB12`, `12a` or `1.2.3`. */
-const CODE = /^(?=\D*\d)[\w.:/#+-]+$/;
-/** A number that is also a plausible identifier, such as `12E3`. */
-const CODE_NUMBER = /^\d+e\d+$/i;
+const PLACEHOLDER =
+  /^\s*(?:(?:#?n\/a|na|n\.a\.|nan|nil|none|null|unknown|missing|tbd|\\N|[-\u2013\u2014?.]+|#[a-z/0]+[!?])\s*)?$/i;
 /** An IPv4 address such as `192.168.100.200` resembles a number with thousands separators. */
 const IP_ADDRESS = /^\d{1,3}(?:\.(?:1\d\d|2[0-4]\d|25[0-5])){3}$/;
-/** If a column has one code for this many numbers, the numbers are identifiers too. Fewer codes are typing errors. */
-const NUMBERS_PER_CODE = 20;
-/** If strings are the majority when a column has this many, later cells cannot change its type. */
+const TELEPHONE_NUMBER = /^\s*\+\d{7,}\s*$/;
+/** `(1)`, `1-` and `+49` are numbers only beside other numbers. `+40,00` is an amount in any case. */
+const NUMBER_IN_CONTEXT = /[)-]\s*$|^\s*\+(?!.*[.,]\d\d?\s*$)/;
+/** Once a column has this many strings, and no other type comes close, its other cells are not examined. */
 const DECISIVE_STRINGS = 1_000;
+
+/** Whether the cell stands for a missing value, unless its column has strings. */
+export const isPlaceholder = (cell: string): boolean => PLACEHOLDER.test(cell);
 
 function isPaddedTyped(cell: string): boolean {
   const trimmed = cell.trim();
@@ -49,11 +49,13 @@ class Tally {
 export class ColumnStatistics {
   /** The bare cells by their apparent type. */
   private readonly cells = { S: new Tally(), N: new Tally(), BOOL: new Tally(), NULL: new Tally(), JSON: new Tally() };
-  private readonly placeholders = new Tally();
+  private readonly numbersInContext = new Tally();
+  /** They are strings, unless negative numbers show that the plus is a sign. */
+  private readonly telephoneNumbers = new Tally();
+  private hasNegatives = false;
+  readonly placeholders = new Tally();
   /** Cells of DynamoDB JSON. They do not determine a column's type. */
-  private typedCells = 0;
-  private codes = 0;
-  private codeNumbers = 0;
+  typedCells = 0;
   private isText = false;
   private hasLeadingZeros = false;
   private hasDistinctStrings = false;
@@ -66,23 +68,21 @@ export class ColumnStatistics {
   /** Strings that would be DynamoDB JSON without their surrounding spaces. */
   readonly paddedTyped = new Tally();
 
-  /** @param candidates the decimal separators that are plausible in this column */
-  constructor(
-    private readonly candidates: readonly DecimalSeparator[],
-    private readonly changes: ChangeTally,
-  ) {}
+  constructor(private readonly changes: ChangeTally) {}
 
   add(line: number, cell: string): void {
     const { cells } = this;
     if (isPaddedTyped(cell)) this.paddedTyped.add(line, cell);
     if (this.isText && cell !== 'null') return;
     // The first branch is a shortcut for the most common cells.
-    if (isPlainNumber(cell) && (this.separators.has('.') || !cell.includes('.'))) cells.N.add(line, cell);
-    else if (this.addNumber(line, cell)) return;
+    if (isPlainNumber(cell) && (this.separators.has('.') || !cell.includes('.'))) {
+      cells.N.add(line, cell);
+      this.hasNegatives ||= cell.startsWith('-');
+    } else if (this.addNumber(line, cell)) return;
     else if (isBoolean(cell)) cells.BOOL.add(line, cell);
     else if (cell === 'null') cells.NULL.add(line, cell);
-    else if (PLACEHOLDER.test(cell)) this.placeholders.add(line, cell);
-    else if (parseStringCell(cell) === cell) {
+    else if (isPlaceholder(cell)) this.placeholders.add(line, cell);
+    else {
       const json = parseJsonCell(cell);
       if (json === undefined) this.addString(line, cell);
       else if (typedValue(json) === undefined) cells.JSON.add(line, cell);
@@ -95,41 +95,35 @@ export class ColumnStatistics {
     if (text === undefined || IP_ADDRESS.test(text)) return false;
     if (/^-?0\d+$/.test(text)) this.hasLeadingZeros = true;
     const separators = possibleSeparators(text);
-    if (!(isJsonNumber(text) || separators.some((one) => this.candidates.includes(one))) || !fitsNumberType(text)) return false;
+    if (separators.length === 0 || !fitsNumberType(text)) return false;
     if (separators.length === 1 && !this.separators.has(separators[0]!)) this.separators.set(separators[0]!, { line, text });
-    else if (separators.length === 0 && CODE_NUMBER.test(text)) this.codeNumbers += 1;
-    else if (separators.length === 2 && this.firstAmbiguous === undefined && /[.,]/.test(text))
-      this.firstAmbiguous = { line, text };
+    else if (separators.length === 2 && /[.,]/.test(text)) this.firstAmbiguous ??= { line, text };
     if (!isJsonNumber(cell.trim())) this.changes.add('number', line, cell);
     else if (separators.length === 2 && text.includes('.')) this.pointed.add(line, cell);
-    // Accounting formats do not count: a column of only (1) and (2) is not numeric.
-    if (!cell.endsWith(')') && !cell.endsWith('-')) this.cells.N.add(line, cell);
+    this.hasNegatives ||= text.startsWith('-');
+    if (TELEPHONE_NUMBER.test(cell)) this.telephoneNumbers.add(line, cell);
+    else (NUMBER_IN_CONTEXT.test(cell) ? this.numbersInContext : this.cells.N).add(line, cell);
     return true;
   }
 
   private addString(line: number, cell: string): void {
     this.cells.S.add(line, cell);
     this.hasDistinctStrings ||= cell !== this.cells.S.first?.text;
-    if (CODE.test(cell)) this.codes += 1;
-    if (this.cells.S.count === DECISIVE_STRINGS)
-      this.isText = this.hasDistinctStrings && this.runnerUp === undefined && this.type === 'S';
+    if (this.cells.S.count === DECISIVE_STRINGS) this.isText = this.hasDistinctStrings && this.runnerUp === undefined;
   }
 
   /** The most frequent type other than strings and nulls, with the numbers of cells that support and contradict it. */
   private get candidate(): { type: InferredType; matches: number; others: number } {
     const { cells } = this;
     const type = (['N', 'BOOL', 'JSON'] as const).reduce((best, one) => (cells[one].count > cells[best].count ? one : best));
-    const matches = cells[type].count;
-    return { type, matches, others: cells.S.count + cells.N.count + cells.BOOL.count + cells.JSON.count - matches };
+    return { type, matches: cells[type].count, others: this.mismatches(type).count };
   }
 
-  /** The type of most cells. In doubt, it is a string, which loses nothing. */
+  /** The type of all cells, apart from nulls and placeholders. If there is none, they are strings, which loses nothing. */
   get type(): InferredType {
+    if (this.cells.NULL.count > 0 && this.mismatches('NULL').count + this.placeholders.count === 0) return 'NULL';
     const { type, matches, others } = this.candidate;
-    if (matches + others + this.placeholders.count === 0 && this.cells.NULL.count > 0) return 'NULL';
-    const codes = others === 0 ? 0 : this.codes + this.codeNumbers;
-    const isIdentifier = type === 'N' && (this.hasLeadingZeros || codes * NUMBERS_PER_CODE >= matches);
-    return matches > others && !isIdentifier ? type : 'S';
+    return matches > 0 && others === 0 ? type : 'S';
   }
 
   /** The type that a column of strings nearly had. */
@@ -137,10 +131,6 @@ export class ColumnStatistics {
     const { type, matches, others } = this.candidate;
     const isClose = matches >= others || (matches > 1 && !this.hasDistinctStrings);
     return matches > 0 && isClose && !this.hasLeadingZeros ? type : undefined;
-  }
-
-  get isMostlyTyped(): boolean {
-    return !this.isText && this.typedCells >= this.cells.S.count;
   }
 
   get firstString(): Cell | undefined {
@@ -151,10 +141,11 @@ export class ColumnStatistics {
     return this.cells.NULL.first;
   }
 
-  /** The bare cells that a column of this type cannot represent, with the first of them. */
-  mismatches(type: InferredType, withPlaceholders: boolean): { count: number; first: Cell | undefined } {
+  /** The bare cells that are neither of this type nor nulls or placeholders, with the first of them. */
+  mismatches(type: InferredType): { count: number; first: Cell | undefined } {
     const tallies = Object.entries(this.cells).flatMap(([name, tally]) => (name === type || name === 'NULL' ? [] : [tally]));
-    if (withPlaceholders) tallies.push(this.placeholders);
+    if (type !== 'N') tallies.push(this.numbersInContext);
+    if (type !== 'N' || !this.hasNegatives) tallies.push(this.telephoneNumbers);
     const [first] = tallies.flatMap((tally) => tally.first ?? []).sort((one, other) => one.line - other.line);
     return { count: tallies.reduce((sum, { count }) => sum + count, 0), first };
   }

@@ -1,7 +1,7 @@
 // Reads items from CSV as spreadsheets, AWS's console and people write it.
 import type { Columns } from './csv-columns.js';
 import type { CsvLayout } from './csv-layout.js';
-import { CsvParser, type Row } from './csv-parser.js';
+import { CsvParser, isComment, type Row, surplusCell } from './csv-parser.js';
 import { FileError } from './file-error.js';
 import type { AttributeValue, Item } from './item.js';
 import type { Entry, ItemReader } from './reader.js';
@@ -13,7 +13,7 @@ const FOOTER = /^(?:\(\d+ rows?(?: affected)?\)|\x1a)$/;
 /** A cell of the line that Markdown and SQL clients draw below the header. */
 const RULE = /^(?::?-[-+]+:?)?$/;
 
-/** Parses the rows below the header. Skips blank rows, rules, footers, Markdown code fences, and repeated headers of concatenated files. */
+/** Parses the rows below the header. Skips blank rows, comments, rules, footers, Markdown code fences, and repeated headers of concatenated files. */
 export class DataRowParser {
   private readonly parser: CsvParser;
 
@@ -22,7 +22,7 @@ export class DataRowParser {
     private readonly layout: CsvLayout,
     private readonly onSkip?: (row: Row) => void,
   ) {
-    this.parser = new CsvParser(layout);
+    this.parser = new CsvParser(layout, layout.columns.length);
   }
 
   *parse(chunk: string, isLast = false): Generator<Row> {
@@ -37,7 +37,7 @@ export class DataRowParser {
     if (line <= headerLine || cells.every((cell, index) => cell.trim() === '' || (index === 0 && /^```\w*$/.test(cell))))
       return false;
     if (header.length > 1) {
-      if (cells.length === 1 && FOOTER.test(cells[0]!)) return false;
+      if (cells.length === 1 && (isComment(cells) || FOOTER.test(cells[0]!))) return false;
       if (headerLine > 0 && line === headerLine + 1 && cells.every((cell) => RULE.test(cell))) return false;
     }
     // With a single column, a key that equals its name is as likely as a repeated header.
@@ -75,17 +75,19 @@ export class CsvItemReader implements ItemReader {
   private toItem(row: Row): Item {
     const { line, cells } = row;
     const { columns: names, types } = this.columns.layout;
+    // Its other cells may be shifted, so that their errors would mislead.
+    const surplus = surplusCell(cells, names.length);
+    if (surplus !== undefined) {
+      const cause = `the row has ${cells.length} cells, but the header has ${names.length}`;
+      throw new FileError(line, `${cause}: unexpected value '${excerpt(surplus)}'`);
+    }
     let item: Record<string, AttributeValue> = {};
     for (let index = 0; index < cells.length; index += 1) {
       const name = names[index];
       const cell = this.columns.cellAt(row, index);
       if (name === undefined) {
         if (cell.trim() === '' || (index === 0 && names.length > 1 && ROW_NUMBER.test(cell))) continue;
-        const cause =
-          index < names.length
-            ? `column ${index + 1} has no name`
-            : `the row has ${cells.length} cells, but the header has ${names.length}`;
-        throw new FileError(line, `${cause}: unexpected value '${excerpt(cell)}'`);
+        throw new FileError(line, `column ${index + 1} has no name: unexpected value '${excerpt(cell)}'`);
       }
       const value = this.columns.parse(cell, index, line);
       if (value === undefined) continue;

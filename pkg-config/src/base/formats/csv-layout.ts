@@ -1,6 +1,6 @@
 // Detects the delimiter, the quote character and the header row of a CSV file.
 import { parseStringCell } from './csv-cells.js';
-import { type CsvDialect, CsvParser, type Row } from './csv-parser.js';
+import { type CsvDialect, CsvParser, isComment, type Row } from './csv-parser.js';
 import { FileError } from './file-error.js';
 import { ATTRIBUTE_TYPES, type AttributeType } from './item.js';
 import { formatLimit, HEAD_CHARACTERS } from './limits.js';
@@ -23,8 +23,9 @@ export interface CsvLayout extends CsvDialect {
 /** In order of preference. */
 const DIALECTS = ['"', "'"].flatMap((quote) => [',', ';', '\t', '|'].map((delimiter) => ({ delimiter, quote })));
 
-/** The header must be among this many rows, not counting empty lines. Titles and dates may precede it. */
+/** The rows that are searched for the header, not counting empty lines and comments: at first few, and then many. */
 const SAMPLE_ROWS = 50;
+const SEARCH_ROWS = 10_000;
 
 /** A header cell of AWS's older console, such as `id (S)`. */
 const TYPE_SUFFIX = new RegExp(` \\((${ATTRIBUTE_TYPES.join('|')})\\)\\s*$`);
@@ -44,9 +45,8 @@ interface Sample {
  * @throws FileError if there is no header
  */
 export function detectLayout(head: string, isComplete: boolean, table: TableKeys, names?: readonly string[]): CsvLayout {
-  const samples = DIALECTS.map((dialect) => sampleRows(head, isComplete, dialect));
-  const layout = findLayout(samples, table, names);
-  if (layout === undefined) throw missingHeader(samples, table.keys, names);
+  const layout = findLayout(head, isComplete, table, names);
+  if (layout === undefined) throw missingHeader(sampleDialects(head, isComplete, SAMPLE_ROWS), table.keys, names);
   // A typed header has a column for each type of an attribute.
   const seen = new Set<string>();
   for (const [index, name] of layout.columns.entries()) {
@@ -60,18 +60,33 @@ export function detectLayout(head: string, isComplete: boolean, table: TableKeys
 
 /** Whether the text has a header, or a row with one cell for each of the names. */
 export function isCsv(text: string, table: TableKeys, names?: readonly string[]): boolean {
-  const samples = DIALECTS.map((dialect) => sampleRows(text, true, dialect));
-  return findLayout(samples, table, names) !== undefined;
+  return findLayout(text, true, table, names) !== undefined;
 }
 
-function findLayout(samples: readonly Sample[], table: TableKeys, names?: readonly string[]): CsvLayout | undefined {
-  return names === undefined ? findHeader(samples, table) : headerlessLayout(samples, names);
+function findLayout(head: string, isComplete: boolean, table: TableKeys, names?: readonly string[]): CsvLayout | undefined {
+  const samples = sampleDialects(head, isComplete, SAMPLE_ROWS);
+  if (names !== undefined) return headerlessLayout(samples, names);
+  return findHeader(samples, table) ?? findHeader(sampleDialects(head, isComplete, SEARCH_ROWS), table);
 }
 
-function sampleRows(head: string, isComplete: boolean, dialect: CsvDialect): Sample {
+const sampleDialects = (head: string, isComplete: boolean, limit: number): Sample[] =>
+  DIALECTS.map((dialect) => sampleRows(head, isComplete, dialect, limit));
+
+function sampleRows(head: string, isComplete: boolean, dialect: CsvDialect, limit: number): Sample {
   const rows: Row[] = [];
+  const widths = new Map<number, number>();
   try {
-    for (const row of new CsvParser(dialect).parse(head, isComplete)) if (rows.push(row) === SAMPLE_ROWS) break;
+    for (const row of new CsvParser(dialect).parse(head, isComplete)) {
+      const { cells } = row;
+      // The only column may have a name that starts with #.
+      if (isComment(cells) && rows.length > 0) continue;
+      // After many rows of its width, a row is data, even if a cell equals the name of the key.
+      const alike = (widths.get(cells.length) ?? 0) + (cells[0]!.startsWith('# ') ? 0 : 1);
+      widths.set(cells.length, alike);
+      if (alike <= SAMPLE_ROWS) rows.push(row);
+      limit -= 1;
+      if (limit === 0) break;
+    }
   } catch (error) {
     // Either this is the wrong dialect, or the error recurs when the file is read.
     if (!(error instanceof FileError)) throw error;
@@ -80,15 +95,17 @@ function sampleRows(head: string, isComplete: boolean, dialect: CsvDialect): Sam
   return { dialect, rows };
 }
 
-function findHeader(samples: readonly Sample[], { keys, known = [] }: TableKeys): CsvLayout | undefined {
-  const attributes = new Set([...known, ...keys]);
+function findHeader(samples: readonly Sample[], { keys, types: definitions, known }: TableKeys): CsvLayout | undefined {
+  const attributes = new Set([...(known?.keys() ?? []), ...definitions.keys(), ...keys]);
   const spellings = new Map([...attributes].map((name) => [normalizeName(name), name]));
   /** Maps names to the table's spelling, unless another column has that spelling or maps to it. */
   const columnsOf = (names: readonly string[]): (string | undefined)[] | undefined => {
     const taken = new Set(names);
     const renamed = new Map<string, string>();
     for (const name of names) {
-      const attribute = attributes.has(name) ? undefined : spellings.get(normalizeName(name));
+      // Some programs write the header as a comment: `#id,name`.
+      const bare = name === names[0] && names.length > 1 ? name.replace(/^#(?=\S)/, '') : name;
+      const attribute = attributes.has(name) ? undefined : spellings.get(normalizeName(bare));
       if (attribute === undefined || taken.has(attribute)) continue;
       renamed.set(name, attribute);
       taken.add(attribute);
@@ -97,7 +114,13 @@ function findHeader(samples: readonly Sample[], { keys, known = [] }: TableKeys)
   };
   const candidates = samples
     .flatMap(({ dialect, rows }) => rows.map((row) => ({ dialect, ...row })))
-    .sort((one, other) => one.line - other.line || Number(one.cells.length === 1) - Number(other.cells.length === 1));
+    .sort(
+      (one, other) =>
+        // A comment may mention the key.
+        Number(one.cells[0]!.startsWith('# ')) - Number(other.cells[0]!.startsWith('# ')) ||
+        one.line - other.line ||
+        Number(one.cells.length === 1) - Number(other.cells.length === 1),
+    );
   for (const { dialect, line, cells, padded } of candidates) {
     const position = { ...dialect, header: cells, headerLine: line, isPadded: padded !== undefined };
     const columns = columnsOf(cells.map(parseStringCell));
@@ -128,8 +151,9 @@ function headerlessLayout(samples: readonly Sample[], names: readonly string[]):
 
 function missingHeader(samples: readonly Sample[], keys: readonly string[], names: readonly string[] | undefined): FileError {
   const { rows, error } = samples[0]!;
+  if (error !== undefined && rows.every(({ cells }) => cells[0]!.startsWith('#'))) return error;
   if (rows[0] === undefined)
-    return error ?? new FileError(1, `the first row exceeds the limit of ${formatLimit(HEAD_CHARACTERS)} characters`);
+    return new FileError(1, `the first row exceeds the limit of ${formatLimit(HEAD_CHARACTERS)} characters`);
   if (names !== undefined) {
     const { line, cells } = rows[0];
     return new FileError(line, `the row has ${cells.length} cells, but ${names.length} columns were specified`, 'columns');

@@ -1,6 +1,14 @@
 // A streaming CSV parser.
 import { FileError } from './file-error.js';
-import { COLUMNS_MAX, formatLimit, RECORD_CHARACTERS_MAX, recordTooLong, retryLength, VALUE_TOO_LARGE } from './limits.js';
+import {
+  COLUMNS_MAX,
+  formatLimit,
+  HEAD_CHARACTERS,
+  RECORD_CHARACTERS_MAX,
+  recordTooLong,
+  retryLength,
+  VALUE_TOO_LARGE,
+} from './limits.js';
 import { countCharacter, countNewlines, isEscaped } from './text.js';
 
 export interface Row {
@@ -22,6 +30,16 @@ export interface CsvDialect {
    */
   readonly isStrict?: boolean;
 }
+
+/** In a file with several columns, `#ff0000,red` is data. */
+export const isComment = (cells: readonly string[]): boolean => cells.length === 1 && cells[0]!.startsWith('#');
+
+/** The first value beyond the header's columns. */
+export const surplusCell = (cells: readonly string[], width: number): string | undefined =>
+  cells.length > width ? cells.slice(width).find((cell) => cell.trim() !== '') : undefined;
+
+/** In TSV, a quote that is not closed within this many characters belongs to the value. */
+const QUOTED_TSV_MAX = HEAD_CHARACTERS;
 
 const [LF, CR, SPACE] = [10, 13, 32];
 
@@ -59,7 +77,13 @@ export class CsvParser {
   private carriageReturn = -1;
   private delimiter = -1;
 
-  constructor(private readonly dialect: CsvDialect) {}
+  private rowStart = 0;
+
+  /** @param width the number of cells in the header, if it is known */
+  constructor(
+    private readonly dialect: CsvDialect,
+    private readonly width?: number,
+  ) {}
 
   /** Yields complete rows; with `isLast`, all remaining rows. @throws FileError */
   *parse(chunk: string, isLast = false): Generator<Row> {
@@ -106,6 +130,7 @@ export class CsvParser {
   /** Appends the cells of the row at `start`. Returns the offset of the next row, or undefined if this one is incomplete. */
   private parseRow(start: number, cells: string[], isLast: boolean): number | undefined {
     const { text } = this;
+    this.rowStart = start;
     this.breaks = 0;
     this.padded = undefined;
     this.escaped = undefined;
@@ -129,29 +154,13 @@ export class CsvParser {
   /** Appends the cell at `start`. Returns its end offset, or undefined if it is incomplete. */
   private parseCell(start: number, cells: string[], isLast: boolean): number | undefined {
     const { text } = this;
-    const { delimiter, quote, isStrict } = this.dialect;
+    const { quote, isStrict } = this.dialect;
     let first = start;
     while (!isStrict && first < text.length && text.charCodeAt(first) === SPACE) first += 1;
     if (first < text.length && text.charCodeAt(first) === quote.charCodeAt(0)) {
-      const closing = this.findClosingQuote(first + 1, isLast);
-      this.isInQuotes = closing === undefined;
-      const end = closing === undefined ? undefined : this.findCellEnd(closing + 1, isLast);
-      if (closing === undefined || end === undefined) return undefined;
-      const content = text.slice(first + 1, closing);
-      const rest = text.slice(closing + 1, end);
-      if ((isStrict ? rest : rest.trim()) === '') {
-        if (this.hasBackslashes) {
-          this.escaped ??= [];
-          this.escaped[cells.length] = content;
-        }
-        cells.push(this.unescape(content));
-        return end;
-      }
-      // Many programs write TSV without quoting, so that the quotes belong to the value.
-      if (isStrict || delimiter !== '\t') {
-        const excerpt = quote + content.slice(-20) + quote + rest.slice(0, 20);
-        throw new FileError(this.line, `unexpected text after a closing quote: ${excerpt}`);
-      }
+      const end = this.parseQuotedCell(first, cells, isLast);
+      if (end !== 'unquoted') return end;
+      this.isInQuotes = false;
       this.forgetCellEnds();
     }
     const end = this.findCellEnd(first, isLast);
@@ -163,6 +172,48 @@ export class CsvParser {
     }
     cells.push(cell);
     return end;
+  }
+
+  /** Like `parseCell`. Many programs write TSV without quoting, so that a quote may belong to the value. */
+  private parseQuotedCell(opening: number, cells: string[], isLast: boolean): number | 'unquoted' | undefined {
+    const { text } = this;
+    const { delimiter, quote, isStrict } = this.dialect;
+    const isTsv = delimiter === '\t' && !isStrict;
+    const closing = this.findClosingQuote(opening + 1, isLast);
+    this.isInQuotes = closing === undefined;
+    if (isTsv && ((closing ?? text.length - 1) - opening > QUOTED_TSV_MAX || (closing === undefined && isLast)))
+      return 'unquoted';
+    const end = closing === undefined ? undefined : this.findCellEnd(closing + 1, isLast);
+    if (closing === undefined || end === undefined) return undefined;
+    const content = text.slice(opening + 1, closing);
+    const rest = text.slice(closing + 1, end);
+    if ((isStrict ? rest : rest.trim()) !== '') {
+      if (isTsv) return 'unquoted';
+      const excerpt = quote + content.slice(-20) + quote + rest.slice(0, 20);
+      throw new FileError(this.line, `unexpected text after a closing quote: ${excerpt}`);
+    }
+    if (isTsv && content.includes('\t')) {
+      const lineEnd = Math.min(this.lineFeed, this.carriageReturn);
+      if (lineEnd === text.length && !isLast) return undefined;
+      if (this.areWholeRows(text.slice(this.rowStart, lineEnd))) return 'unquoted';
+      if (/[\n\r]/.test(content)) {
+        const reason = 'a quoted cell contains both a tab and a line break, so it could be several rows';
+        throw new FileError(this.line, reason, undefined, 'Save the file as CSV, or remove the quote');
+      }
+    }
+    if (this.hasBackslashes) {
+      this.escaped ??= [];
+      this.escaped[cells.length] = content;
+    }
+    cells.push(this.unescape(content));
+    return end;
+  }
+
+  /** Whether each of these lines of TSV has as many cells as the header, if quotes mean nothing. Without a header, any two lines do. */
+  private areWholeRows(text: string): boolean {
+    const { width } = this;
+    const lines = text.split(/[\n\r]+/);
+    return width === undefined ? lines.length > 1 : lines.every((line) => countCharacter(line, '\t') === width - 1);
   }
 
   private findCellEnd(start: number, isLast: boolean): number | undefined {

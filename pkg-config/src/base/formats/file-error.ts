@@ -1,5 +1,5 @@
 /** The option of `readItems` that resolves an ambiguous file. */
-export type Remedy = 'columns' | 'decimal' | 'types' | 'nullText' | 'spaces' | 'encoding';
+export type Remedy = 'columns' | 'decimal' | 'types' | 'nullText' | 'spaces' | 'encoding' | 'utf16';
 
 /** Invalid input in a file. The message has the line (if there is one), the cause and, if known, the fix. */
 export class FileError extends Error {
@@ -10,6 +10,8 @@ export class FileError extends Error {
     readonly reason: string,
     readonly remedy?: Remedy,
     advice?: string,
+    /** The CSV column that the remedy applies to. */
+    readonly column?: string,
   ) {
     super(`${line === undefined ? '' : `line ${line}: `}${reason}${advice === undefined ? '' : `. ${advice}`}`);
   }

@@ -58,7 +58,13 @@ export function attributeOf(plain: unknown): AttributeValue {
 }
 
 export function itemOf(plain: Readonly<Record<string, unknown>>): Item {
-  return Object.fromEntries(Object.entries(plain).map(([name, value]) => [name, attributeOf(value)]));
+  let item: Record<string, AttributeValue> = {};
+  for (const name in plain) {
+    // An assignment to this name would set the prototype.
+    if (name === '__proto__') item = { ...item, [name]: attributeOf(plain[name]) };
+    else item[name] = attributeOf(plain[name]);
+  }
+  return item;
 }
 
 /** Converts a value of DynamoDB JSON to plain JSON. */

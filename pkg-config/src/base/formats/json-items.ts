@@ -4,9 +4,11 @@ import { FileError } from './file-error.js';
 import { type Item, isMap, isTyped, itemOf, PLAIN_DESCRIPTORS, typeDescriptor } from './item.js';
 import { formatJson, parseRecord } from './json.js';
 import { withLine } from './json-file.js';
+import { parseLine } from './json-line.js';
 import { JsonSplitter, type JsonText } from './json-splitter.js';
 import { JsonSyntaxError } from './json-syntax.js';
-import { findWrappedArray, unwrap } from './json-wrappers.js';
+import { findWrappedArray, isSingleItem, unwrap } from './json-wrappers.js';
+import { PlainRecord } from './plain-record.js';
 import type { Entry, ItemReader, TableKeys } from './reader.js';
 import { excerpt } from './visible.js';
 
@@ -23,7 +25,13 @@ export class JsonItemReader implements ItemReader {
     private readonly table: TableKeys,
     private readonly format?: JsonFormat,
   ) {
-    this.splitter = new JsonSplitter((text, isPrefix) => findWrappedArray(text, isPrefix, table));
+    this.splitter = new JsonSplitter(
+      (text, isPrefix) => findWrappedArray(text, isPrefix, table),
+      (text) => {
+        const value = parseLine(text);
+        return isSingleItem(value, table) ? value : undefined;
+      },
+    );
   }
 
   *push(chunk: string): Generator<Entry> {
@@ -34,10 +42,12 @@ export class JsonItemReader implements ItemReader {
     for (const value of this.splitter.end()) yield* this.parse(value);
   }
 
-  private parse({ text, line, isInArray }: JsonText): Entry[] {
+  private parse({ text, line, isInArray, value: parsed }: JsonText): Entry[] {
+    const record = isMap(parsed) && this.format !== 'dynamodb' && PlainRecord.of(line, parsed, this.table.keys);
+    if (record) return [record];
     let value: unknown;
     try {
-      value = parseRecord(text.trimEnd());
+      value = parsed ?? parseRecord(text.trimEnd());
     } catch (cause) {
       if (!(cause instanceof JsonSyntaxError)) throw cause;
       const error = withLine(cause, text, line);

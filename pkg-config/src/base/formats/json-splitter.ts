@@ -1,6 +1,7 @@
 // Splits a stream of text into JSON values: the elements of an array, JSON Lines, or concatenated values.
 import { FileError } from './file-error.js';
 import { DEPTH_MAX, parseJson, TOO_DEEP } from './json.js';
+import { LINE_CHARACTERS_MAX } from './json-line.js';
 import { RECORD_CHARACTERS_MAX, recordTooLong, retryLength } from './limits.js';
 import { countNewlines } from './text.js';
 
@@ -10,6 +11,8 @@ export interface JsonText {
   readonly line: number;
   /** After a syntax error in an array, the start of the next element is unknown. */
   readonly isInArray: boolean;
+  /** The result of the `LineParser`, if it took the text. */
+  readonly value?: unknown;
 }
 
 /** An array of items in an object: its offset, and the number of objects around it. */
@@ -20,6 +23,9 @@ export interface WrappedArray {
 
 /** Finds the array in an object that only wraps it. With `isPrefix`, the text is the start of the object. */
 export type ArrayFinder = (text: string, isPrefix: boolean) => WrappedArray | undefined;
+
+/** Parses an object that fills its line, which saves the search for its end. Returns undefined to leave it to that search. */
+export type LineParser = (text: string) => unknown;
 
 /** A wrapper that is longer than this is recognised by its prefix, so that it need not fit into memory. */
 const WRAPPER_CHARACTERS = 4 * 2 ** 20;
@@ -49,8 +55,13 @@ export class JsonSplitter {
   private wrapper: string | undefined;
   private wrapperDepth = 0;
   private retryAt = 0;
+  /** The last line that was examined for the `LineParser`. */
+  private triedLine = 0;
 
-  constructor(private readonly findArray: ArrayFinder = () => undefined) {}
+  constructor(
+    private readonly findArray: ArrayFinder = () => undefined,
+    private readonly parseLine?: LineParser,
+  ) {}
 
   /** Yields the values that are complete. Consume them before the next call. @throws FileError */
   *push(chunk: string): Generator<JsonText> {
@@ -73,6 +84,11 @@ export class JsonSplitter {
 
   private *read(isLast: boolean): Generator<JsonText> {
     while (this.start >= 0 || this.findStart()) {
+      const whole = this.takeLine();
+      if (whole !== undefined) {
+        yield whole;
+        continue;
+      }
       const end = this.findEnd();
       const isTruncated = end === undefined && isLast;
       if (isTruncated && (this.isInArray || this.wrapper !== undefined))
@@ -90,6 +106,23 @@ export class JsonSplitter {
       this.offset = this.start + text.length;
       this.start = -1;
     }
+  }
+
+  /** Takes the current value if it is the rest of its line, apart from a comma. */
+  private takeLine(): JsonText | undefined {
+    const { text, start, startLine: line, isInArray } = this;
+    if (this.parseLine === undefined || line === this.triedLine || this.offset > start || text[start] !== '{') return undefined;
+    this.triedLine = line;
+    let end = text.indexOf('\n', start);
+    if (text[end - 1] === '\r') end -= 1;
+    if (text[end - 1] === ',') end -= 1;
+    if (text[end - 1] !== '}' || end - start > LINE_CHARACTERS_MAX) return undefined;
+    const content = text.slice(start, end);
+    const value = this.parseLine(content);
+    if (value === undefined) return undefined;
+    this.offset = end;
+    this.start = -1;
+    return { text: content, line, isInArray, value };
   }
 
   /** Continues in the array of the current value, if that is a wrapper. */
@@ -124,7 +157,7 @@ export class JsonSplitter {
     for (; this.offset < this.text.length; this.offset += 1) {
       const character = this.text.charAt(this.offset);
       if (character === '\n') this.line += 1;
-      if (character === '\n' || character === ' ' || /[\s,]/.test(character)) continue;
+      if (character === '\n' || character === ' ' || (character !== '{' && /[\s,]/.test(character))) continue;
       const isArrayEnd = this.isInArray && character === ']';
       if (isArrayEnd || (!this.isInArray && character === '[')) {
         this.isInArray = !isArrayEnd;

@@ -33,6 +33,11 @@ export function unwrap(value: unknown, table: TableKeys, line: number): unknown[
     : [value];
 }
 
+/** Whether a value is one item, bare or as in AWS's exports, so that `findWrappedArray` would find nothing in it. */
+export function isSingleItem(value: unknown, { keys }: TableKeys): boolean {
+  return isMap(value) && (isItem(value, keys) || (isMap(value['Item']) && Object.keys(value).length === 1));
+}
+
 /** A key attribute may have the name of a wrapper's field, such as `Item` or `Count`. */
 function isItem(value: JsonObject, keys: readonly string[]): boolean {
   const isResponse = Array.isArray(value['Items']) && value['Count'] === value['Items'].length && 'ScannedCount' in value;

@@ -13,11 +13,11 @@ export class NumberText {
   }
 }
 
-const STRINGS_AND_NUMBERS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-
-function replaceNumbers(json: string, replace: (number: string) => string): string {
-  return json.replace(STRINGS_AND_NUMBERS, (token) => (token.startsWith('"') ? token : replace(token)));
-}
+/** Access to the source text, which TypeDoc's version of TypeScript does not declare. */
+const sourceJson = JSON as unknown as {
+  parse(text: string, reviver: (name: string, value: unknown, context: { source: string }) => unknown): unknown;
+  rawJSON(text: string): unknown;
+};
 
 /** Far above the 32 levels of an item, and far below what overflows the stack of a recursive function. */
 export const DEPTH_MAX = 500;
@@ -26,7 +26,7 @@ export const TOO_DEEP = `values are nested more than ${DEPTH_MAX} levels deep; a
 /** Each value of an item takes at least one of its 409,600 bytes. A large entry of a key-value store has longer values, but few. */
 const VALUES_MAX = 500_000;
 
-const isExact = (number: string): boolean => String(Number(number)) === number;
+export const isExact = (number: string): boolean => String(Number(number)) === number;
 
 export type JsonToken = '{' | '}' | '[' | ']' | ',' | 'name' | 'string' | 'number';
 
@@ -101,24 +101,16 @@ export function parseJson(text: string): unknown {
     throw findSyntaxError(text);
   }
   if (!hasInexactNumber(text)) return value;
-  const numbers: (NumberText | number)[] = [];
-  // Each number is replaced by its index in the array: not all engines pass the source text to a reviver.
-  const indexed = replaceNumbers(text, (number) =>
-    String(numbers.push(isExact(number) ? Number(number) : new NumberText(number)) - 1),
+  return sourceJson.parse(text, (_, field, { source }) =>
+    typeof field === 'number' && !isExact(source) ? new NumberText(source) : field,
   );
-  return JSON.parse(indexed, (_, field: unknown) => (typeof field === 'number' ? numbers[field] : field));
 }
 
 /** Writes JSON as `JSON.stringify` does, with each `NumberText` as a number. */
 export function formatJson(value: unknown, indent?: number): string {
-  const numbers: string[] = [];
-  const indexed = JSON.stringify(
+  return JSON.stringify(
     value,
-    (_, field: unknown) => {
-      if (field instanceof NumberText) return numbers.push(field.text) - 1;
-      return typeof field === 'number' ? numbers.push(JSON.stringify(field)) - 1 : field;
-    },
+    (_, field: unknown) => (field instanceof NumberText ? sourceJson.rawJSON(field.text) : field),
     indent,
   );
-  return replaceNumbers(indexed, (index) => numbers[Number(index)] ?? index);
 }

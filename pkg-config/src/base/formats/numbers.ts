@@ -4,10 +4,13 @@
 export type DecimalSeparator = '.' | ',';
 
 const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i;
-/** Numbers by their decimal separator. The thousands separator is the other character, an apostrophe or a no-break space. */
+/**
+ * Numbers by their decimal separator. The thousands separator is the other character, an apostrophe or a no-break space. An ordinary space
+ * requires decimals, because codes such as `123 456` have it too.
+ */
 const GROUPED: Readonly<Record<DecimalSeparator, RegExp>> = {
-  '.': /^-?(?:\d+|[1-9]\d{0,2}(?:[,'\u00A0\u202F]\d{3})+)(?:\.\d+)?$/,
-  ',': /^-?(?:\d+|[1-9]\d{0,2}(?:[.'\u00A0\u202F]\d{3})+)(?:,\d+)?$|^-?\d,\d+e[+-]?\d+$/i,
+  '.': /^-?(?:(?:\d+|[1-9]\d{0,2}(?:[,'\u00A0\u202F]\d{3})+)(?:\.\d+)?|[1-9]\d{0,2}(?: \d{3})+\.\d+|\d+(?:\.\d+)?e[+-]?\d+)$/i,
+  ',': /^-?(?:(?:\d+|[1-9]\d{0,2}(?:[.'\u00A0\u202F]\d{3})+)(?:,\d+)?|[1-9]\d{0,2}(?: \d{3})+,\d+|(?:\d,)?\d+e[+-]?\d+)$/i,
 };
 const NUMBER_LIKE = /^[+-]?[.,'\s]*\d[\d.,'\s]*%?(?:e[+-]?\d+)?$/i;
 /** Rules out most strings quickly: a character that no number has, or the hyphen of a date. */
@@ -47,12 +50,14 @@ function withLeadingMinus(text: string): string {
 }
 
 /**
- * The ASCII form of a cell that may be a number, with a leading minus and a digit before the separator. Exporters that escape
- * spreadsheet formulas write negative numbers as `'-3`.
+ * The ASCII form of a cell that may be a number, with a leading minus, no plus, and a digit before the separator. Exporters that
+ * escape spreadsheet formulas write negative numbers as `'-3`.
  */
 export function numberText(cell: string): string | undefined {
   if (cell.length > NUMBER_CHARACTERS_MAX || NOT_NUMERIC.test(cell)) return undefined;
-  return withLeadingMinus(toAscii(cell).replace(/^'-/, '-')).replace(/^-?(?=\.\d+$)/, '$&0');
+  return withLeadingMinus(toAscii(cell).replace(/^'(?=-)/, ''))
+    .replace(/^'?\+(?=[\d.])/, '')
+    .replace(/^-?(?=\.\d+$)/, '$&0');
 }
 
 /** Whether a spreadsheet would convert the text to a number. */
@@ -70,6 +75,15 @@ export function significand(text: string): { digits: string; exponent: number } 
   while (all[end - 1] === '0') end -= 1;
   const integerDigits = mantissa.split('.')[0]!.replace(/\D/g, '').length;
   return { digits: all.slice(first, end), exponent: integerDigits - first - 1 + Number(power) };
+}
+
+/** The same string for equal numbers, such as `10`, `10.0` and `1e1`. Other text is returned unchanged. */
+export function comparableNumber(text: string): string {
+  if (/^-?[1-9]\d{0,37}$/.test(text) || !/^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i.test(text)) return text;
+  const { digits, exponent } = significand(text);
+  const isInteger = exponent >= digits.length - 1 && exponent <= 125;
+  const magnitude = isInteger ? digits.padEnd(exponent + 1, '0') : `${digits}e${exponent}`;
+  return text.startsWith('-') && digits !== '' ? `-${magnitude}` : magnitude;
 }
 
 /** Whether a number is within DynamoDB's precision and range. */
@@ -93,6 +107,6 @@ export function possibleSeparators(text: string): readonly DecimalSeparator[] {
 
 /** Converts a number with this decimal separator to DynamoDB's format. */
 export function normalizeNumber(text: string, separator: DecimalSeparator): string {
-  const thousands = separator === '.' ? /[,'\u00A0\u202F]/g : /[.'\u00A0\u202F]/g;
+  const thousands = separator === '.' ? /[,' \u00A0\u202F]/g : /[.' \u00A0\u202F]/g;
   return text.replace(thousands, '').replace(separator, '.');
 }

@@ -4,10 +4,9 @@ import { CsvItemReader, DataRowParser } from './csv-items.js';
 import { type CsvLayout, detectLayout, isCsv } from './csv-layout.js';
 import { ChecksumError, FileError } from './file-error.js';
 import { IonItemReader, isIon } from './ion-items.js';
-import type { Item } from './item.js';
 import { type JsonFormat, JsonItemReader } from './json-items.js';
 import { HEAD_CHARACTERS } from './limits.js';
-import type { Entry, ItemReader, TableKeys } from './reader.js';
+import type { Entry, ItemReader, ItemRecord, TableKeys } from './reader.js';
 import { decodeChunks } from './text.js';
 import { excerpt } from './visible.js';
 
@@ -29,12 +28,6 @@ export interface ReadOptions extends ColumnOptions {
 /** Reads a file from its start. Earlier passes detect the format and the types of CSV columns; the last one reads the items. */
 export type ByteSource = (isLastPass: boolean) => AsyncIterable<Uint8Array>;
 
-export interface ItemRecord {
-  readonly item: Item;
-  /** The line in which the item starts. */
-  readonly line: number;
-}
-
 /** Yields the items in batches, in file order. @throws FileError at the first invalid record, after the items before it */
 export async function* readItems(
   source: ByteSource,
@@ -47,48 +40,44 @@ export async function* readItems(
 }
 
 async function createReader(open: () => AsyncIterable<string>, table: TableKeys, options: ReadOptions): Promise<ItemReader> {
-  let head = '';
-  const failure = await readAhead(open(), (chunk) => {
-    head += chunk;
-    return head.length < HEAD_CHARACTERS;
-  });
-  if (head.trim() === '') return new JsonItemReader(table);
+  const { head, failure } = await readHead(open());
+  if (!/\S/.test(head)) return new JsonItemReader(table);
   const { format = isIon(head) ? 'ion' : isJson(head, table, options.columns) ? undefined : 'csv' } = options;
   if (format === 'ion') return new IonItemReader();
   if (format !== 'csv') return new JsonItemReader(table, format);
   let columns: Columns;
   try {
     const isComplete = failure === undefined && head.length < HEAD_CHARACTERS;
-    columns = new Columns(detectLayout(head, isComplete, table, options.columns), table.types, options);
+    columns = new Columns(detectLayout(head, isComplete, table, options.columns), table, options);
   } catch (error) {
     throw failure ?? error;
   }
   options.onLayout?.(columns.layout);
   const parser = new DataRowParser(columns.layout, (row) => columns.skip(row));
-  await readAhead(open(), (chunk, isLast) => {
-    for (const row of parser.parse(chunk, isLast)) columns.sample(row);
-    return true;
-  });
-  columns.resolve();
+  // An error ends the import here, because the cells behind it could change the types.
+  for await (const chunk of open()) for (const row of parser.parse(chunk)) columns.sample(row);
+  for (const row of parser.parse('', true)) columns.sample(row);
+  const doubt = columns.resolve();
+  if (doubt !== undefined) throw doubt;
   options.onColumns?.(columns);
   return new CsvItemReader(columns);
 }
 
 /**
- * Passes chunks to `take` until it returns false. Returns an error in the file instead of throwing it: it recurs in the last pass.
+ * Returns an error in the file instead of throwing it: it recurs in a later pass.
  *
  * @throws ChecksumError, so that no damaged item is read
  */
-async function readAhead(
-  chunks: AsyncIterable<string>,
-  take: (chunk: string, isLast: boolean) => boolean,
-): Promise<FileError | undefined> {
+async function readHead(chunks: AsyncIterable<string>): Promise<{ head: string; failure?: FileError }> {
+  let head = '';
   try {
-    for await (const chunk of chunks) if (!take(chunk, false)) return undefined;
-    take('', true);
-    return undefined;
+    for await (const chunk of chunks) {
+      head += chunk;
+      if (head.length >= HEAD_CHARACTERS) break;
+    }
+    return { head };
   } catch (error) {
-    if (error instanceof FileError && !(error instanceof ChecksumError)) return error;
+    if (error instanceof FileError && !(error instanceof ChecksumError)) return { head, failure: error };
     throw error;
   }
 }
@@ -110,7 +99,7 @@ function* validate(entries: Iterable<Entry>, keys: readonly string[]): Generator
   try {
     for (const entry of entries) {
       if ('error' in entry) throw entry.error;
-      if (!keys.every((key) => Object.hasOwn(entry.item, key))) throw missingKey(entry, keys);
+      if (!keys.every((key) => Object.hasOwn(entry.key ?? entry.item, key))) throw missingKey(entry, keys);
       if (records.push(entry) < BATCH_MAX) continue;
       yield records;
       records = [];

@@ -1,9 +1,19 @@
 // The interface that the readers of all item formats share.
 import type { FileError } from './file-error.js';
-import type { Item } from './item.js';
+import type { AttributeType, Item } from './item.js';
+import type { PlainItem } from './plain-record.js';
+
+export interface ItemRecord {
+  readonly item: Item;
+  /** The line in which the item starts. */
+  readonly line: number;
+  /** Only a `PlainRecord` has these. Its `item` is converted on demand. */
+  readonly plain?: PlainItem;
+  readonly key?: Item;
+}
 
 /** An item, or the error of an invalid record, with the line in which it starts. */
-export type Entry = { readonly line: number } & ({ readonly item: Item } | { readonly error: FileError });
+export type Entry = ItemRecord | { readonly line: number; readonly error: FileError };
 
 /** A streaming reader. It returns the error of an invalid record and continues. It throws a FileError if it cannot find the next record. */
 export interface ItemReader {
@@ -21,6 +31,9 @@ export interface TableKeys {
   readonly keys: readonly string[];
   /** The table's attribute definitions. */
   readonly types: ReadonlyMap<string, 'S' | 'N' | 'B'>;
-  /** Attribute names of existing items. A CSV header may spell them differently: `IMDB Rating` matches `imdbRating`. */
-  readonly known?: Iterable<string>;
+  /**
+   * The result of `storedAttributes`. An inferred CSV column takes its attribute's type. A header may spell the name differently:
+   * `IMDB Rating` matches `imdbRating`.
+   */
+  readonly known?: ReadonlyMap<string, AttributeType | undefined>;
 }

@@ -1,20 +1,14 @@
-// Decodes text files: UTF-8 or UTF-16, with or without a byte-order mark.
+// Decodes text files: UTF-8, unless a byte-order mark or the user says otherwise.
 import { joined } from '../bytes.js';
 import { FileError } from './file-error.js';
 
 /** The number of bytes from which the encoding and binary formats are detected. */
 export const HEAD_BYTES = 512;
 
-/** Detects the encoding from the first bytes. In UTF-16, every other byte of ASCII text is zero. */
-export function detectEncoding(bytes: Uint8Array): string {
-  const head = bytes.subarray(0, HEAD_BYTES);
-  if (head[0] === 0xff && head[1] === 0xfe) return 'utf-16le';
-  if (head[0] === 0xfe && head[1] === 0xff) return 'utf-16be';
-  const zeros = [0, 0];
-  for (const [offset, byte] of head.entries()) if (byte === 0) zeros[offset % 2]! += 1;
-  const [even = 0, odd = 0] = zeros;
-  if (odd > head.length / 4 && even === 0) return 'utf-16le';
-  return even > head.length / 4 && odd === 0 ? 'utf-16be' : 'utf-8';
+/** The encoding of the byte-order mark, or UTF-8. */
+export function detectEncoding([first, second]: Uint8Array): string {
+  if (first === 0xff && second === 0xfe) return 'utf-16le';
+  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
 }
 
 /** A format that users mistake for a text file. */
@@ -49,25 +43,24 @@ const BINARY_FORMATS: readonly (readonly [magic: string, format: BinaryFormat])[
   ['P*M\x18', ZSTANDARD],
 ];
 
+const headText = (bytes: Uint8Array): string => String.fromCharCode(...bytes.subarray(0, HEAD_BYTES));
+
 export function detectBinaryFormat(bytes: Uint8Array): BinaryFormat | undefined {
-  const head = String.fromCharCode(...bytes.subarray(0, HEAD_BYTES));
+  const head = headText(bytes);
   const found = BINARY_FORMATS.find(([magic]) => head.startsWith(magic))?.[1];
   return found !== undefined && OFFICE_ARCHIVE.test(head) ? OFFICE : found;
 }
 
-/** The bytes 0x80 to 0x9F in Windows-1252. Some versions of Node decode them as the control characters of Latin-1. */
-const WINDOWS_1252 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8DŽ\x8F\x90‘’“”•–—˜™š›œ\x9DžŸ';
+const ADVICE = 'Save it as UTF-8, or specify its encoding';
 
 /** A streaming decoder that reports the line of invalid bytes. */
 export class TextReader {
   private decoder: TextDecoder | undefined;
-  /** Set while the UTF-8 so far ends with a whole character. */
-  private chunkDecoder: TextDecoder | undefined;
   private line = 1;
   private head: Uint8Array = new Uint8Array(0);
 
   /** @param encoding a label of `TextDecoder`; detected by default */
-  constructor(private encoding?: string) {}
+  constructor(private readonly encoding?: string) {}
 
   /** @throws FileError if the bytes are not valid in the encoding */
   push(chunk: Uint8Array): string {
@@ -82,31 +75,31 @@ export class TextReader {
   }
 
   private decode(bytes: Uint8Array, stream: boolean): string {
-    this.encoding ??= detectEncoding(bytes);
-    if (this.decoder === undefined) {
-      const binary = detectBinaryFormat(bytes);
-      if (binary !== undefined) throw new FileError(undefined, `this is ${binary.description}`, undefined, binary.advice);
-      this.decoder = new TextDecoder(this.encoding, { fatal: true });
-    }
-    let text: string;
+    this.decoder ??= this.createDecoder(bytes);
     try {
-      // Without a partial character at either end, the chunk needs no streaming decoder, which is several times slower in Node.
-      const endsWithAscii = this.decoder.encoding === 'utf-8' && (bytes.at(-1) ?? 0x80) < 0x80;
-      text =
-        this.chunkDecoder !== undefined && endsWithAscii
-          ? this.chunkDecoder.decode(bytes)
-          : this.decoder.decode(bytes, { stream });
-      this.chunkDecoder = endsWithAscii
-        ? (this.chunkDecoder ?? new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }))
-        : undefined;
+      const text = this.decoder.decode(bytes, { stream });
+      this.line += countNewlines(text);
+      return text;
     } catch {
-      const valid = new TextDecoder(this.encoding).decode(bytes).split('\ufffd')[0] ?? '';
-      const reason = `the file is not valid ${this.encoding.toUpperCase()}`;
-      throw new FileError(this.line + countNewlines(valid), reason, 'encoding', 'Save it as UTF-8, or specify its encoding');
+      const { encoding } = this.decoder;
+      const valid = new TextDecoder(encoding).decode(bytes).split('\ufffd')[0] ?? '';
+      throw new FileError(
+        this.line + countNewlines(valid),
+        `the file is not valid ${encoding.toUpperCase()}`,
+        'encoding',
+        ADVICE,
+      );
     }
-    this.line += countNewlines(text);
-    if (this.decoder.encoding !== 'windows-1252') return text;
-    return text.replace(/[\x80-\x9F]/g, (control) => WINDOWS_1252.charAt(control.charCodeAt(0) - 0x80));
+  }
+
+  private createDecoder(head: Uint8Array): TextDecoder {
+    const binary = detectBinaryFormat(head);
+    if (binary !== undefined) throw new FileError(undefined, `this is ${binary.description}`, undefined, binary.advice);
+    const encoding = this.encoding ?? detectEncoding(head);
+    // ASCII text in UTF-16 is valid UTF-8 too, with a zero beside each character.
+    if (this.encoding === undefined && encoding === 'utf-8' && /[^\0]\0[^\0]\0/.test(headText(head)))
+      throw new FileError(undefined, 'the file has zero bytes, like UTF-16 without a byte-order mark', 'utf16', ADVICE);
+    return new TextDecoder(encoding, { fatal: true });
   }
 }
 

@@ -1,6 +1,6 @@
-// Writes items to a table with concurrent BatchWriteItem requests.
+// Groups items into batches, and writes these concurrently.
 import type { Item } from '../../base/formats/item.js';
-import { backOff, type Client, type Document, ServiceError } from './client.js';
+import type { TableWriter, WriteEntry } from './table-writer.js';
 
 /** The item limit of BatchWriteItem. */
 const BATCH_MAX = 25;
@@ -14,44 +14,24 @@ function scalarLength(item: Item): number {
   return length;
 }
 
-/** An item failed DynamoDB's validation. */
-export class InvalidItemError<Entry> extends Error {
-  constructor(
-    readonly entry: Entry,
-    message: string,
-  ) {
-    super(message);
-  }
-}
-
-/** Receives the outcome of consecutive entries. Requests may complete out of order. */
-export interface WriteObserver<Entry> {
-  written(entries: readonly Entry[]): void;
-  /** A request failed in a way that does not show whether these items were written. */
-  unconfirmed(entries: readonly Entry[]): void;
-}
-
 /** Items with the same key are written in order only if `flush` separates them. After a failure, no further batch is sent. */
-export class BatchWriter<Entry extends { readonly item: Item }> {
+export class BatchWriter<Entry extends WriteEntry> {
   private batch: Entry[] = [];
   private readonly inFlight = new Set<Promise<void>>();
   private readonly failures: { position: number; error: unknown }[] = [];
   private batches = 0;
   private characters = 0;
 
-  constructor(
-    private readonly client: Client,
-    private readonly table: string,
-    private readonly observer?: WriteObserver<Entry>,
-  ) {}
+  constructor(private readonly target: TableWriter<Entry>) {}
 
-  /** @throws InvalidItemError, also for an item of an earlier call */
+  /** @throws the errors of `TableWriter`, also for an item of an earlier call */
   async write(entries: readonly Entry[]): Promise<void> {
     for (const entry of entries) {
-      this.characters += scalarLength(entry.item);
+      // A plain line is short, and its `item` would have to be converted.
+      if (entry.plain === undefined) this.characters += scalarLength(entry.item);
       if (this.batch.push(entry) < BATCH_MAX && this.characters < BATCH_CHARACTERS) continue;
       this.send();
-      while (this.inFlight.size >= this.client.concurrency) await Promise.race(this.inFlight);
+      while (this.inFlight.size >= this.target.client.concurrency) await Promise.race(this.inFlight);
       if (this.failures.length > 0) await this.flush();
     }
   }
@@ -70,46 +50,10 @@ export class BatchWriter<Entry extends { readonly item: Item }> {
     this.batch = [];
     this.characters = 0;
     this.batches += 1;
-    const sent: Promise<void> = this.put(batch)
+    const sent: Promise<void> = this.target
+      .put(batch)
       .catch((error: unknown) => void this.failures.push({ position, error }))
       .then(() => void this.inFlight.delete(sent));
     this.inFlight.add(sent);
   }
-
-  private async put(batch: readonly Entry[]): Promise<void> {
-    let RequestItems: Document = { [this.table]: batch.map(({ item }) => ({ PutRequest: { Item: item } })) };
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        RequestItems = ((await this.client.call('BatchWriteItem', { RequestItems }))['UnprocessedItems'] ?? {}) as Document;
-      } catch (error) {
-        if (isInvalidRequest(error)) return this.putIndividually(batch);
-        if (attempt > 1 || !isRejection(error)) this.observer?.unconfirmed(batch);
-        throw error;
-      }
-      if (Object.keys(RequestItems).length === 0) return this.observer?.written(batch);
-      await backOff(attempt);
-    }
-  }
-
-  /** One invalid item fails the whole batch. Individual puts identify it. */
-  private async putIndividually(batch: readonly Entry[]): Promise<void> {
-    for (const entry of batch) {
-      try {
-        await this.client.call('PutItem', { TableName: this.table, Item: entry.item });
-      } catch (error) {
-        if (!isRejection(error)) this.observer?.unconfirmed([entry]);
-        throw isInvalidRequest(error) ? new InvalidItemError(entry, error.message) : error;
-      }
-      this.observer?.written([entry]);
-    }
-  }
-}
-
-function isRejection(error: unknown): error is ServiceError {
-  return error instanceof ServiceError && !error.isTransient;
-}
-
-/** Status 413: items can exceed the request size limit when they are large as JSON. */
-function isInvalidRequest(error: unknown): error is ServiceError {
-  return isRejection(error) && (error.status === 413 || /^(?:Validation|Serialization)Exception$/.test(error.name));
 }

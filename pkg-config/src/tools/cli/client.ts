@@ -14,8 +14,12 @@ export type Document = Record<string, unknown>;
 export interface Client {
   /** The number of write requests to keep in flight. */
   readonly concurrency: number;
+  /** Whether no other client can write to the database. */
+  readonly isExclusive?: boolean;
   /** Sends a request in DynamoDB JSON, with binary values in base64. @throws ServiceError */
   call(operation: string, input: object): Promise<Document>;
+  /** Like BatchWriteItem, but faster, for items of plain JSON. Returns whether it has processed all. @throws ServiceError */
+  putPlain?(table: string, items: readonly object[]): Promise<boolean>;
   /** Resolves when all acknowledged writes are durable. An endpoint guarantees that itself. */
   flush(): Promise<void>;
   close(): Promise<void>;

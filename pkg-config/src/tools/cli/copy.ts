@@ -18,6 +18,7 @@ const help = `Usage: snowglobe copy TABLE... --from URL (--data DIR | --to URL |
 
 Copy tables with their indexes, settings and items. The source is never modified.
 Rerun the same command to resume an interrupted copy. Table names can contain '*', as in 'shop-*'.
+The copy stops at a key that the destination already has with other content.
 
   --from URL              source endpoint, or 'aws' (default AWS_ENDPOINT_URL)
   --data DIR              copy to the database in this directory
@@ -27,6 +28,7 @@ Rerun the same command to resume an interrupted copy. Table names can contain '*
   --to URL                copy to this endpoint, such as http://127.0.0.1:8000, but not to AWS
   --access-key ID:SECRET  credentials for --to, if it requires them (default $SNOWGLOBE_ACCESS_KEY)
   --file FILE             write a snapshot for Snowglobe.restore(), encrypted if there is a key
+  --replace               replace items with the same key
   --region NAME           source region (default AWS_REGION)
   --limit N               maximum number of items to copy per table
   --filter TEXT           copy only matching items: "year > 2000 and begins_with(title, 'The')"
@@ -55,6 +57,7 @@ export async function copyTables(args: string[]): Promise<void> {
       to: { type: 'string' },
       'access-key': { type: 'string' },
       file: { type: 'string' },
+      replace: { type: 'boolean', default: false },
       region: { type: 'string' },
       limit: { type: 'string' },
       filter: { type: 'string' },
@@ -81,6 +84,8 @@ export async function copyTables(args: string[]): Promise<void> {
     limit: limit === undefined ? Number.POSITIVE_INFINITY : integer('--limit', limit, Number.MAX_SAFE_INTEGER, 1),
     filter: filter === undefined ? undefined : parseFilter(filter),
     keys,
+    replaces: values.replace,
+    isStaged: file !== undefined,
     // "The first N items" is well defined only for a sequential scan.
     segments: limit === undefined ? integer('--segments', values.segments, 1_000, 1) : 1,
     limiter: new RateLimiter(units === undefined ? undefined : integer('--read-units', units, 1_000_000, 1)),

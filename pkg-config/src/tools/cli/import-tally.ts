@@ -1,14 +1,17 @@
 // Counts what an import has written, and describes it.
-import type { ItemRecord } from '../../base/formats/read-items.js';
-import type { WriteObserver } from './batch-writer.js';
+import type { FilePlace } from '../../base/formats/key-index.js';
+import type { ItemRecord } from '../../base/formats/reader.js';
+import type { WriteObserver } from './table-writer.js';
 import { count } from './usage.js';
 
-export interface ImportEntry extends ItemRecord {
-  /** The number of earlier items in the file. */
-  readonly position: number;
-  /** Whether an earlier item of the file has the same key. */
-  readonly isDuplicate: boolean;
+export interface ImportEntry extends ItemRecord, FilePlace {
+  /** The last item before it with the same key. */
+  readonly earlier: FilePlace | undefined;
 }
+
+/** Such as `line 2`. @param sharesLines whether some lines of the file have several items */
+export const describePlace = ({ line, position }: FilePlace, sharesLines: boolean): string =>
+  `line ${line}${sharesLines ? `, position ${position + 1}` : ''}`;
 
 /** Disjoint ranges of a file's items, in order. */
 class Ranges {
@@ -43,19 +46,27 @@ class Ranges {
 export class ImportTally implements WriteObserver<ImportEntry> {
   /** The number of distinct keys written. */
   items = 0;
-  private duplicates = 0;
+  /** The items that the table already had, and the rows that equal or replace an earlier one. */
+  private existing = 0;
+  private repeated = 0;
+  private replacing = 0;
+  private firstDuplicate: ImportEntry | undefined;
   private readonly writtenRanges = new Ranges();
   private readonly unconfirmedRanges = new Ranges();
 
-  /** The items before this position are all written. */
+  /** The items before this position are all in the table. */
   get completed(): number {
     return this.writtenRanges.prefixLength;
   }
 
-  written(entries: readonly ImportEntry[]): void {
-    for (const { isDuplicate } of entries) {
-      if (isDuplicate) this.duplicates += 1;
-      else this.items += 1;
+  stored(entries: readonly ImportEntry[], written: readonly ImportEntry[]): void {
+    for (const entry of entries) {
+      const isWritten = written === entries || written.includes(entry);
+      if (entry.earlier === undefined) this[isWritten ? 'items' : 'existing'] += 1;
+      else {
+        this[isWritten ? 'replacing' : 'repeated'] += 1;
+        this.firstDuplicate ??= entry;
+      }
     }
     this.writtenRanges.add(entries);
   }
@@ -64,9 +75,18 @@ export class ImportTally implements WriteObserver<ImportEntry> {
     this.unconfirmedRanges.add(entries);
   }
 
-  /** A clause to append to the count of items. */
-  get replacements(): string {
-    return this.duplicates === 0 ? '' : `; ${count(this.duplicates, 'row')} replaced an earlier row with the same key`;
+  /** The clauses to append to the count of items. */
+  describeOthers(sharesLines: boolean): string {
+    const { existing, repeated, replacing, firstDuplicate: first } = this;
+    const example = first && ` (${describePlace(first, sharesLines)} after ${describePlace(first.earlier!, sharesLines)})`;
+    return [
+      existing > 0 && `; skipped ${count(existing)} that the table already had`,
+      repeated > 0 && `; skipped ${count(repeated, 'repeated row')}`,
+      replacing > 0 && `; ${count(replacing, 'row')} replaced an earlier row with the same key`,
+      example,
+    ]
+      .filter(Boolean)
+      .join('');
   }
 
   /** Describes the lines imported before a failure. @param sharesLines whether some lines of the file have several items */
@@ -74,7 +94,8 @@ export class ImportTally implements WriteObserver<ImportEntry> {
     const written = this.writtenRanges.describe(sharesLines);
     const unconfirmed = this.unconfirmedRanges.describe(sharesLines);
     if (written === undefined && unconfirmed === undefined) return 'No items were imported from this file';
-    const imported = `Imported ${count(this.items)}${written === undefined ? '' : ` (${written})`}${this.replacements}`;
+    const lines = written === undefined ? '' : `. The table has ${written}`;
+    const imported = `Imported ${count(this.items)}${this.describeOthers(sharesLines)}${lines}`;
     return unconfirmed === undefined ? imported : `${imported}. The writes of ${unconfirmed} may or may not have succeeded`;
   }
 }

@@ -1,29 +1,36 @@
 // `snowglobe import`: loads items from files into a table.
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
+import { describeConflict } from '../../base/formats/conflict.js';
 import type { Columns } from '../../base/formats/csv-columns.js';
 import { type CsvLayout, normalizeName } from '../../base/formats/csv-layout.js';
 import { ChecksumError, FileError, type Remedy } from '../../base/formats/file-error.js';
 import { ATTRIBUTE_TYPES, type AttributeType } from '../../base/formats/item.js';
+import { KeyIndex } from '../../base/formats/key-index.js';
 import type { InputFormat, ReadOptions } from '../../base/formats/read-items.js';
+import { storedAttributes } from '../../base/formats/stored-attributes.js';
 import { excerpt, visible } from '../../base/formats/visible.js';
-import { BatchWriter, InvalidItemError } from './batch-writer.js';
+import { BatchWriter } from './batch-writer.js';
+import { sampleTable } from './existing-items.js';
 import { directoryTopic, encryptionTopic, endpointTopic } from './help-topics.js';
-import { type ImportEntry, ImportTally } from './import-tally.js';
+import { describePlace, type ImportEntry, ImportTally } from './import-tally.js';
 import { readItemFile } from './input.js';
-import { KeyIndex } from './key-index.js';
 import { Progress } from './progress.js';
+import { ConflictError, InvalidItemError, TableWriter } from './table-writer.js';
 import { type Target, targetHelp, targetOptions, withTable } from './target.js';
 import { assignment, count, UsageError } from './usage.js';
 
 const help = `Usage: snowglobe import FILE... --table TABLE [options]
 
-Load items from files into a table, replacing items with the same key. Files can be JSON,
-JSON Lines, DynamoDB JSON, CSV, Ion or NoSQL Workbench models, optionally compressed with gzip
-or Zstandard. '-' reads stdin.
+Load items from files into a table. Files can be JSON, JSON Lines, DynamoDB JSON, CSV, Ion or
+NoSQL Workbench models, optionally compressed with gzip or Zstandard. '-' reads stdin.
 
-${targetHelp}  --format FORMAT   json, dynamodb, csv or ion (default: detected)
-  --encoding NAME   character encoding, such as windows-1252 (default UTF-8 or UTF-16)
+The import stops at a key that the table or the file already has with other content. It skips
+equal items, so the same command resumes an import that has stopped.
+
+${targetHelp}  --replace         replace items with the same key; of two in a file, the last one stays
+  --format FORMAT   json, dynamodb, csv or ion (default: detected)
+  --encoding NAME   character encoding, such as windows-1252 (default: by the byte-order mark, or UTF-8)
   --columns A,B,C   column names for a CSV file without a header
   --types A=T       DynamoDB type of a CSV column, such as S, N, BOOL or SS: 'tags=SS' (repeatable)
   --decimal SIGN    decimal separator in a CSV file: '.' or ','
@@ -35,6 +42,9 @@ ${endpointTopic}
 ${encryptionTopic}`;
 
 const FORMATS = ['json', 'dynamodb', 'csv', 'ion'];
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+/** The items from which CSV columns take their spelling and type. */
+const SAMPLE_ITEMS = 100;
 
 export async function importItems(args: string[]): Promise<void> {
   const { values, positionals: files } = parseArgs({
@@ -42,6 +52,7 @@ export async function importItems(args: string[]): Promise<void> {
     allowPositionals: true,
     options: {
       ...targetOptions,
+      replace: { type: 'boolean', default: false },
       format: { type: 'string' },
       encoding: { type: 'string' },
       columns: { type: 'string' },
@@ -59,16 +70,24 @@ export async function importItems(args: string[]): Promise<void> {
   const options = readOptions(values);
   const missing = files.find((file) => file !== '-' && !existsSync(file));
   if (missing !== undefined) throw new UsageError(`File not found: ${missing}`);
-  await withTable(values, 'write', async (found) => {
-    const target = { ...found, known: await sampleAttributeNames(found) };
-    for (const file of files) await importFile(target, file, options, files.length === 1);
+  const stopping = new AbortController();
+  const stop = (): void => stopping.abort();
+  const job = { options, replaces: values.replace, isOnlyFile: files.length === 1, signal: stopping.signal };
+  await withTable(values, 'write', async (target) => {
+    for (const signal of SIGNALS) process.once(signal, stop);
+    try {
+      for (const file of files) await importFile(target, file, job);
+    } finally {
+      for (const signal of SIGNALS) process.off(signal, stop);
+    }
   });
 }
 
-/** The attribute names of the table's first items. */
-async function sampleAttributeNames({ client, table }: Target): Promise<Set<string>> {
-  const { Items } = await client.call('Scan', { TableName: table, Limit: 100 });
-  return new Set((Items as object[]).flatMap(Object.keys));
+interface ImportJob {
+  readonly options: ReadOptions;
+  readonly replaces: boolean;
+  readonly isOnlyFile: boolean;
+  readonly signal: AbortSignal;
 }
 
 interface ReadFlags {
@@ -115,14 +134,19 @@ function flagsFor(remedy: Remedy, column = 'NAME'): string {
     nullText: '--null null imports it as NULL',
     spaces: `--types ${column}=S keeps them`,
     encoding: '--encoding windows-1252',
+    utf16: '--encoding utf-16le',
   }[remedy];
 }
 
-async function importFile(target: Target, file: string, options: ReadOptions, isOnlyFile: boolean): Promise<void> {
+async function importFile(target: Target, file: string, { options, replaces, isOnlyFile, signal }: ImportJob): Promise<void> {
   const { client, table } = target;
+  const sample = await sampleTable(client, table, SAMPLE_ITEMS);
+  const known = storedAttributes(sample.items);
   const name = file === '-' ? 'stdin' : file;
   const tally = new ImportTally();
-  const writer = new BatchWriter(client, table, tally);
+  const writer = new BatchWriter(
+    new TableWriter(client, target, { replaces, wasEmpty: sample.isEmpty, renewsVersions: true }, tally),
+  );
   const keys = new KeyIndex(target.keys);
   const progress = new Progress(name);
   let fraction: number | undefined;
@@ -137,16 +161,19 @@ async function importFile(target: Target, file: string, options: ReadOptions, is
   };
   let failure: unknown;
   try {
-    for await (const records of readItemFile(file, target, { ...options, onLayout, onColumns }, onProgress)) {
+    const batches = readItemFile(file, { ...target, known }, { ...options, onLayout, onColumns }, onProgress, signal);
+    for await (const records of batches) {
+      signal.throwIfAborted();
       const entries: ImportEntry[] = [];
-      for (const { item, line } of records) {
-        const earlier = keys.add(item, position);
-        // Of two items with the same key, the later one must win.
-        if (earlier !== undefined && earlier >= tally.completed) {
+      for (const record of records) {
+        const { line } = record;
+        const earlier = keys.add(record.key ?? record.item, position, line);
+        // The later of two items with the same key must find the earlier one in the table.
+        if (earlier !== undefined && earlier.position >= tally.completed) {
           await writer.write(entries.splice(0));
           await writer.flush();
         }
-        entries.push({ item, line, position, isDuplicate: earlier !== undefined });
+        entries.push(Object.assign(record, { position, earlier }));
         sharesLines ||= line === lastLine;
         lastLine = line;
         position += 1;
@@ -155,7 +182,7 @@ async function importFile(target: Target, file: string, options: ReadOptions, is
       progress.show(position, fraction);
     }
   } catch (error) {
-    failure = error;
+    failure = signal.aborted ? new Error('interrupted') : error;
   }
   // The reader is ahead of the writer, so a failed write is the earlier error.
   await writer.flush().catch((error: unknown) => {
@@ -167,11 +194,13 @@ async function importFile(target: Target, file: string, options: ReadOptions, is
   });
   if (failure !== undefined) {
     const doubt = failure instanceof ChecksumError && tally.items > 0 ? '. Any of these items may be wrong' : '';
-    throw new Error(`${name}: ${describeFailure(failure, sharesLines)}. ${tally.describePartial(sharesLines)}${doubt}`);
+    throw new Error(
+      `${name}: ${describeFailure(failure, target.keys, sharesLines)}. ${tally.describePartial(sharesLines)}${doubt}`,
+    );
   }
   if (!isCsv && Object.keys(options.types ?? {}).length > 0)
     console.error(`${name}: --types applies only to CSV, and was ignored`);
-  console.log(`Imported ${count(tally.items)} from ${name} into ${table}${tally.replacements}`);
+  console.log(`Imported ${count(tally.items)} from ${name} into ${table}${tally.describeOthers(sharesLines)}`);
 }
 
 /** @throws FileError if --types names something that is not a column */
@@ -201,11 +230,22 @@ const LIMITS: readonly (readonly [RegExp, string])[] = [
   [/nesting/i, '32 levels'],
 ];
 
-function describeFailure(error: unknown, sharesLines: boolean): string {
+function describeFailure(error: unknown, keys: readonly string[], sharesLines: boolean): string {
+  if (error instanceof ConflictError) {
+    const entry = error.entry as ImportEntry;
+    const conflict = describeConflict(
+      keys,
+      entry.item,
+      error.names,
+      entry.earlier && describePlace(entry.earlier, sharesLines),
+    );
+    const remedy = entry.earlier ? 'keeps the last of them' : 'overwrites the whole item';
+    return `${describePlace(entry, sharesLines)}: ${visible(conflict)} (--replace ${remedy})`;
+  }
   const message = visible((error as Error).message).replace(/\.$/, '');
-  if (error instanceof FileError) return error.remedy === undefined ? message : `${message} (${flagsFor(error.remedy)})`;
+  if (error instanceof FileError)
+    return error.remedy === undefined ? message : `${message} (${visible(flagsFor(error.remedy, error.column))})`;
   if (!(error instanceof InvalidItemError)) return message;
-  const { line, position } = error.entry as ImportEntry;
   const limit = LIMITS.find(([pattern]) => pattern.test(message))?.[1];
-  return `line ${line}${sharesLines ? `, position ${position + 1}` : ''}: ${message}${limit === undefined ? '' : ` (${limit})`}`;
+  return `${describePlace(error.entry as ImportEntry, sharesLines)}: ${message}${limit === undefined ? '' : ` (${limit})`}`;
 }

@@ -1,12 +1,12 @@
 // Opens the files of items that the commands read.
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { pipeline, type Readable } from 'node:stream';
+import { addAbortSignal, pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { ChecksumError, FileError } from '../../base/formats/file-error.js';
 import { checkingPadding } from '../../base/formats/gzip-padding.js';
-import { type ItemRecord, type ReadOptions, readItems } from '../../base/formats/read-items.js';
-import type { TableKeys } from '../../base/formats/reader.js';
+import { type ReadOptions, readItems } from '../../base/formats/read-items.js';
+import type { ItemRecord, TableKeys } from '../../base/formats/reader.js';
 import { detectBinaryFormat } from '../../base/formats/text.js';
 import { decompressZstd } from '../../base/formats/zstd.js';
 import { Spool } from './spool.js';
@@ -15,6 +15,7 @@ import { Spool } from './spool.js';
  * Reads the items of a file, or of stdin for `-`, which may be compressed.
  *
  * @param onProgress receives the fraction that has been read, if the size is known
+ * @param signal ends the reading with an error
  * @throws FileError
  */
 export async function* readItemFile(
@@ -22,16 +23,18 @@ export async function* readItemFile(
   table: TableKeys,
   options?: ReadOptions,
   onProgress?: (fraction: number) => void,
+  signal = new AbortController().signal,
 ): AsyncGenerator<ItemRecord[]> {
   const stats = file === '-' ? undefined : await stat(file).catch(() => undefined);
   async function* readFile(isLastPass: boolean): AsyncGenerator<Uint8Array> {
-    const stream = createReadStream(file);
+    const stream = createReadStream(file, { signal });
     for await (const chunk of stream) {
       if (isLastPass) onProgress?.(stream.bytesRead / stats!.size);
       yield chunk;
     }
   }
-  const pipe = stats?.isFile() ? undefined : new ReplayedStream(file === '-' ? process.stdin : createReadStream(file));
+  const open = (): Readable => addAbortSignal(signal, file === '-' ? process.stdin : createReadStream(file));
+  const pipe = stats?.isFile() ? undefined : new ReplayedStream(open());
   try {
     yield* readItems((isLastPass) => decompressed(pipe?.read(isLastPass) ?? readFile(isLastPass)), table, options);
   } finally {
@@ -50,6 +53,8 @@ class ReplayedStream {
 
   constructor(private readonly stream: Readable) {
     this.chunks = stream[Symbol.asyncIterator]();
+    // The next read reports it.
+    stream.on('error', () => {});
   }
 
   async *read(isLastPass: boolean): AsyncGenerator<Uint8Array> {

@@ -1,6 +1,6 @@
 // The client for a database in this process. It calls the database's methods, without JSON text or HTTP.
 import { DynamoDBServiceException, type OpenOptions, Snowglobe } from 'snowglobe';
-import type { Item } from '../../base/formats/item.js';
+import type { AttributeValue, Item } from '../../base/formats/item.js';
 import { methodName } from '../../database/client/operations.js';
 import { type Client, type Document, ServiceError } from './client.js';
 
@@ -9,6 +9,7 @@ type Methods = Record<string, (input: unknown) => Promise<unknown>>;
 export class LocalClient implements Client {
   /** Calls execute synchronously. One at a time, nothing is written after a failure. */
   readonly concurrency = 1;
+  readonly isExclusive = true;
 
   private constructor(readonly db: Snowglobe) {}
 
@@ -30,7 +31,7 @@ export class LocalClient implements Client {
 }
 
 export async function callDatabase(db: Snowglobe, operation: string, input: object): Promise<Document> {
-  const isPlain = operation === 'BatchWriteItem' && putsOnlyScalars(input as Document);
+  const isPlain = operation === 'BatchWriteItem' && putsNoBinary(input as Document);
   const output = await (db as unknown as Methods)[methodName(operation)]!(isPlain ? input : mapBinary(input, decodeBase64));
   return mapBinary(output, (bytes) => Buffer.from(bytes as Uint8Array).toString('base64')) as Document;
 }
@@ -39,16 +40,25 @@ export function rethrowAsServiceError(error: unknown): never {
   throw error instanceof DynamoDBServiceException ? new ServiceError(error.name, error.message, error.statusCode) : error;
 }
 
-/** Whether a batch has only strings and numbers. It visits objects of a few shapes, which is several times faster than `mapBinary`. */
-function putsOnlyScalars({ RequestItems }: Document): boolean {
-  for (const requests of Object.values(RequestItems as Record<string, { PutRequest?: { Item: Item } }[]>)) {
-    for (const { PutRequest } of requests) {
-      if (PutRequest === undefined) return false;
-      const { Item } = PutRequest;
-      for (const name in Item) if ((Item[name]!['S'] ?? Item[name]!['N']) === undefined) return false;
-    }
+/** It visits objects of a few shapes, which is several times faster than `mapBinary`. */
+function putsNoBinary({ RequestItems }: Document): boolean {
+  return Object.values(RequestItems as Record<string, { PutRequest?: { Item: Item } }[]>).every((requests) =>
+    requests.every(({ PutRequest }) => PutRequest !== undefined && !hasBinary(PutRequest.Item)),
+  );
+}
+
+function hasBinary(item: Item): boolean {
+  for (const name in item) if (isOrHasBinary(item[name]!)) return true;
+  return false;
+}
+
+function isOrHasBinary(value: AttributeValue): boolean {
+  for (const type in value) {
+    if (type === 'M') return hasBinary(value[type] as Item);
+    if (type === 'L') return (value[type] as AttributeValue[]).some(isOrHasBinary);
+    if (type === 'B' || type === 'BS') return true;
   }
-  return true;
+  return false;
 }
 
 function decodeBase64(text: unknown): unknown {

@@ -1,16 +1,21 @@
 // Copies tables sequentially: first the definition, then the items, page by page.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { describeConflict } from '../../base/formats/conflict.js';
 import { FileError } from '../../base/formats/file-error.js';
 import type { Item } from '../../base/formats/item.js';
+import { keyId } from '../../base/formats/item-equality.js';
 import type { TableKeys } from '../../base/formats/reader.js';
+import { visible } from '../../base/formats/visible.js';
 import { createTable, definitionAt } from '../../database/template/create.js';
 import { BatchWriter } from './batch-writer.js';
 import { backOff, type Client, type Document, ServiceError } from './client.js';
 import type { CopyState, TableState } from './copy-state.js';
+import { keyOf, sampleTable } from './existing-items.js';
 import { comparesNames, type Filter } from './filter.js';
 import { readItemFile } from './input.js';
 import { Progress } from './progress.js';
 import type { RateLimiter } from './rate-limiter.js';
+import { ConflictError, TableWriter, type WriteEntry } from './table-writer.js';
 import { keysOf } from './target.js';
 import { count, UsageError } from './usage.js';
 
@@ -19,6 +24,9 @@ export interface CopyOptions {
   readonly filter: Filter | undefined;
   /** The path of a file with the keys to copy. */
   readonly keys: string | undefined;
+  readonly replaces: boolean;
+  /** Whether the target holds nothing but this copy, on its way into a file. */
+  readonly isStaged: boolean;
   readonly segments: number;
   readonly limiter: RateLimiter;
 }
@@ -78,11 +86,15 @@ export class TableCopy {
     const progress = new Progress(name);
     const total = Math.min(Number(description['ItemCount']), this.options.limit);
     const showProgress = (): void => progress.show(state.copied, total === 0 ? undefined : state.copied / total);
+    const keys = keysOf(description);
+    const writer = await this.createWriter(keys);
     try {
-      if (this.options.keys !== undefined) await this.copyKeys(name, description, this.options.keys, state, showProgress);
-      else if (!state.isDone) {
-        await Promise.all(state.segments.map((_, segment) => this.copySegment(name, segment, state, showProgress)));
-      }
+      if (this.options.keys !== undefined) await this.copyKeys(writer, keys, this.options.keys, state, showProgress);
+      else if (!state.isDone) await this.copySegments(writer, name, state, showProgress);
+    } catch (error) {
+      if (!(error instanceof ConflictError)) throw error;
+      const conflict = visible(describeConflict(keys.keys, (error.entry as WriteEntry).item, error.names));
+      throw new Error(`${name}: ${conflict}. The copy is incomplete. To overwrite such items and resume, add --replace`);
     } finally {
       progress.end();
     }
@@ -91,6 +103,13 @@ export class TableCopy {
     if (state.copied === 0 && comparesNames(this.options.filter)) {
       console.error(`${name}: --filter compares two attributes. Quote string values: status = 'new'`);
     }
+  }
+
+  private async createWriter(keys: TableKeys): Promise<TableWriter<WriteEntry>> {
+    const { replaces, isStaged } = this.options;
+    const { isEmpty: wasEmpty } = await sampleTable(this.target, keys.name!, 1);
+    const renewsVersions = replaces && !isStaged && !wasEmpty;
+    return new TableWriter(this.target, keys, { replaces: replaces || isStaged, wasEmpty, renewsVersions });
   }
 
   /** Creates the table with the source's definition, unless it exists. */
@@ -130,10 +149,35 @@ export class TableCopy {
     return settable.length === 0 ? undefined : settable;
   }
 
+  /** After a failure, the other segments end with their current page, so that the checkpoint is final. */
+  private async copySegments(
+    writer: TableWriter<WriteEntry>,
+    name: string,
+    state: TableState,
+    showProgress: () => void,
+  ): Promise<void> {
+    const failures: unknown[] = [];
+    const fail = (error: unknown): void => {
+      failures.push(error);
+      this.stop();
+    };
+    await Promise.all(
+      state.segments.map((_, segment) =>
+        this.copySegment(new BatchWriter(writer), name, segment, state, showProgress).catch(fail),
+      ),
+    );
+    if (failures.length > 0) throw failures[0];
+  }
+
   /** Copies one segment of a parallel scan. */
-  private async copySegment(name: string, segment: number, state: TableState, showProgress: () => void): Promise<void> {
+  private async copySegment(
+    writer: BatchWriter<WriteEntry>,
+    name: string,
+    segment: number,
+    state: TableState,
+    showProgress: () => void,
+  ): Promise<void> {
     const { limit, filter, limiter } = this.options;
-    const writer = new BatchWriter(this.target, name);
     while (state.segments[segment] !== 'done') {
       const affordable = await limiter.acquire(this.stopping.signal);
       if (this.stopping.signal.aborted) throw new InterruptedError();
@@ -163,14 +207,14 @@ export class TableCopy {
 
   /** Copies the items whose keys are in a file. */
   private async copyKeys(
-    name: string,
-    table: Document,
+    target: TableWriter<WriteEntry>,
+    keys: TableKeys,
     file: string,
     state: TableState,
     showProgress: () => void,
   ): Promise<void> {
-    const keys = keysOf(table);
-    const writer = new BatchWriter(this.target, name);
+    const name = keys.name!;
+    const writer = new BatchWriter(target);
     const all = await readKeys(file, keys);
     for (let offset = 0; offset < all.length; offset += KEYS_MAX) {
       let requests: unknown = { [name]: { Keys: all.slice(offset, offset + KEYS_MAX) } };
@@ -203,10 +247,7 @@ async function readKeys(file: string, table: TableKeys): Promise<Document[]> {
   const keys = new Map<string, Document>();
   try {
     for await (const records of readItemFile(file, table)) {
-      for (const { item } of records) {
-        const key = Object.fromEntries(table.keys.map((attribute) => [attribute, item[attribute]]));
-        keys.set(JSON.stringify(key), key);
-      }
+      for (const { item } of records) keys.set(keyId(table.keys, item), keyOf(table, item));
     }
   } catch (error) {
     throw error instanceof FileError ? new Error(`${file}: ${error.message}`) : error;

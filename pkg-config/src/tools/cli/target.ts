@@ -47,7 +47,7 @@ export async function withTable<Result>(
   if (data === undefined && endpoint === undefined) throw new UsageError('Either --data DIR or --endpoint URL is required');
   const writing = { durability: 'relaxed', compression: !flags['no-compression'] } as const;
   const directory = await DataDirectory.open(flags, access === 'write' ? writing : ONE_STATE);
-  const client = directory ? clientOf(directory) : await EndpointClient.open('--endpoint', endpoint!, flags.region);
+  const client = directory ? await clientOf(directory) : await EndpointClient.open('--endpoint', endpoint!, flags.region);
   try {
     return await work({ client, table, ...(await describeTable(client, table)) });
   } finally {
@@ -55,12 +55,21 @@ export async function withTable<Result>(
   }
 }
 
-const clientOf = (directory: DataDirectory): Client => ({
-  concurrency: 1,
-  call: (operation, input) => directory.run((db) => callDatabase(db, operation, input)).catch(rethrowAsServiceError),
-  flush: async () => (await directory.database()).flush(),
-  close: () => directory.close(),
-});
+async function clientOf(directory: DataDirectory): Promise<Client> {
+  const documents = (await directory.database()).documentClient();
+  return {
+    concurrency: 1,
+    isExclusive: !(await directory.isFollower()),
+    call: (operation, input) => directory.run((db) => callDatabase(db, operation, input)).catch(rethrowAsServiceError),
+    async putPlain(table, items) {
+      const RequestItems = { [table]: items.map((Item) => ({ PutRequest: { Item: Item as Document } })) };
+      const { UnprocessedItems = {} } = await documents.batchWrite({ RequestItems }).catch(rethrowAsServiceError);
+      return Object.keys(UnprocessedItems).length === 0;
+    },
+    flush: async () => (await directory.database()).flush(),
+    close: () => directory.close(),
+  };
+}
 
 async function describeTable(client: Client, table: string): Promise<TableKeys & { itemCount: number }> {
   const response = await client.call('DescribeTable', { TableName: table }).catch(async (error: unknown) => {

@@ -10,10 +10,10 @@ import { type Fate, fatesOf } from '../items/transfer/fates.js';
 import type { Looked } from './source.js';
 
 const SHOWN = 12;
-const WORDS: Readonly<Record<Fate, readonly [words: string, tone: string]>> = {
+const WORDS: Readonly<Record<Fate['kind'], readonly [words: string, tone: string]>> = {
   new: ['new', 'leaf'],
-  there: ['replaces', 'lamp'],
-  again: ['duplicate', 'coral'],
+  existing: ['replaces', 'lamp'],
+  duplicate: ['duplicate', 'coral'],
   faulty: ['invalid', 'coral'],
 };
 
@@ -55,7 +55,7 @@ export function Preview({ looked: { objects, sample, format, change }, table, it
       )}
       <ul>
         {entries.slice(0, SHOWN).map(({ line, item = {}, fault }, place) => {
-          const fate = fault === undefined ? (isThere ? fates?.[place] : 'new') : 'faulty';
+          const fate = fault === undefined ? (isThere ? fates?.[place]?.kind : 'new') : 'faulty';
           const [words, tone] = fate === undefined ? ['…', ''] : WORDS[fate];
           return (
             <li key={line}>

@@ -9,16 +9,14 @@ export interface Part {
   readonly read: number;
 }
 
-/** The text of a file, with `\n` at the end of each line, whatever the file has there. @throws FileError */
+/** @throws FileError */
 export async function* textOf(file: Blob, encoding: string): AsyncGenerator<Part> {
-  const reader = new TextReader(encoding);
-  // The second half of a line end may come with the next piece.
-  let held = '';
+  // Only a reader that detects the encoding rejects UTF-16 without a byte-order mark.
+  const reader = new TextReader(encoding === 'utf-8' ? undefined : encoding);
   for (let from = 0; from < file.size; from += PIECE) {
     const bytes = new Uint8Array(await file.slice(from, from + PIECE).arrayBuffer());
     const isLast = from + PIECE >= file.size;
-    const text = held + reader.push(bytes) + (isLast ? reader.end() : '');
-    held = text.endsWith('\r') && !isLast ? '\r' : '';
-    yield { text: text.slice(0, text.length - held.length).replace(/\r\n?/g, '\n'), read: Math.min(from + PIECE, file.size) };
+    const text = reader.push(bytes) + (isLast ? reader.end() : '');
+    yield { text, read: Math.min(from + PIECE, file.size) };
   }
 }

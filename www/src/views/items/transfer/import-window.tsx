@@ -1,6 +1,5 @@
 // Asks for items, and shows what becomes of each before anything is written.
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { DecimalSeparator } from '../../../data/item-files.js';
 import type { TableDescription } from '../../../data/table.js';
 import { amount } from '../../../data/words.js';
 import { Dialog } from '../../../parts/dialog.js';
@@ -8,15 +7,17 @@ import { useAction } from '../../../state/action.js';
 import { sentenceOf } from '../../../state/notices.js';
 import type { Outcome } from '../../../state/undo-history.js';
 import type { Writer } from '../../../state/writer.js';
+import type { Policy } from './fates.js';
 import { type Look, lookAt } from './looking.js';
 import { Preview } from './preview.js';
 import { Putting, UNDO_MAX } from './putting.js';
 import { SourceField } from './source-field.js';
-import { entriesOf, StoppedError } from './survey.js';
+import { type Choices, entriesOf, StoppedError } from './survey.js';
 import './transfer.css';
 
 /** Each look reads from the table: there is none while somebody types. */
 const PAUSE_MS = 200;
+const POLICIES = { stop: 'Stop', skip: 'Skip existing items', replace: 'Overwrite existing items' };
 
 interface ImportWindowProps {
   readonly table: TableDescription;
@@ -25,9 +26,8 @@ interface ImportWindowProps {
 
 export function ImportWindow({ table, onClose }: ImportWindowProps) {
   const [file, setFile] = useState<File>();
-  /** The sign before decimals, where the file leaves it open. */
-  const [decimal, setDecimal] = useState<DecimalSeparator>();
-  const [replaces, setReplaces] = useState(false);
+  const [choices, setChoices] = useState<Choices>({});
+  const [policy, setPolicy] = useState<Policy>('stop');
   const [look, setLook] = useState<Look>();
   const [problem, setProblem] = useState<string>();
   /** The bytes that were read, while something is on its way. */
@@ -44,11 +44,11 @@ export function ImportWindow({ table, onClose }: ImportWindowProps) {
   );
 
   // Before anybody can press Import: what was found in another file says nothing about this one.
+  useLayoutEffect(() => setLook(undefined), [file]);
   useLayoutEffect(() => {
     turn.current += 1;
     const mine = turn.current;
     const isMine = () => mine === turn.current;
-    setLook(undefined);
     setProblem(undefined);
     setRead(file && 0);
     if (file === undefined) return undefined;
@@ -57,7 +57,7 @@ export function ImportWindow({ table, onClose }: ImportWindowProps) {
       return isMine();
     };
     const start = () =>
-      lookAt(table, file, decimal, progress)
+      lookAt(table, file, choices, progress)
         .then(
           (found) => isMine() && setLook(found),
           (error: unknown) => isMine() && !(error instanceof StoppedError) && setProblem(sentenceOf(error)),
@@ -65,19 +65,19 @@ export function ImportWindow({ table, onClose }: ImportWindowProps) {
         .finally(() => isMine() && setRead(undefined));
     const timer = setTimeout(() => void start(), PAUSE_MS);
     return () => clearTimeout(timer);
-  }, [file, decimal]);
+  }, [file, choices]);
 
-  const put = async (writer: Writer, { survey, decimal: chosen }: Look, source: File): Promise<Outcome> => {
+  const put = async (writer: Writer, { survey }: Look, source: File): Promise<Outcome> => {
     turn.current += 1;
     const mine = turn.current;
     const isStopped = () => mine !== turn.current;
-    const putting = new Putting(table, writer, replaces, survey.count);
+    const putting = new Putting(table, writer, policy, survey.count);
     let failure: unknown;
     setRead(0);
     try {
-      for await (const { entries, read: bytes } of entriesOf(source, survey, chosen)) {
+      for await (const { entries, read: bytes } of entriesOf(source, survey)) {
         await putting.put(entries, isStopped);
-        if (isStopped()) break;
+        if (isStopped() || putting.conflict !== undefined) break;
         setRead(bytes);
       }
     } catch (error) {
@@ -87,7 +87,7 @@ export function ImportWindow({ table, onClose }: ImportWindowProps) {
     const why = failure === undefined ? '' : `; then failed: ${sentenceOf(failure)}`;
     return {
       text: `${isStopped() ? 'Stopped. ' : ''}${putting.words}${why}`,
-      isProblem: failure !== undefined || putting.refused > 0,
+      isProblem: failure !== undefined || putting.refused > 0 || putting.conflict !== undefined,
       ...(putting.refusals && { list: putting.refusals }),
       undo: putting.written > 0 ? putting.undo : undefined,
     };
@@ -101,11 +101,17 @@ export function ImportWindow({ table, onClose }: ImportWindowProps) {
     turn.current += 1;
     if (!isWriting) setFile(undefined);
   };
-  const isUnclear = look?.survey.doubt !== undefined && decimal === undefined;
+  // The types stay for the next file, but its numbers may have another format.
+  const chooseFile = (next: File | undefined) => {
+    setFile(next);
+    setChoices({ ...choices, decimal: undefined });
+  };
+  const hasConflict = policy === 'stop' && look?.fates.some(({ conflict }) => conflict !== undefined);
+  const isReady = look?.choices === choices && look.survey.doubt === undefined && !hasConflict;
   return (
     <Dialog title={`Import into ${table.TableName}`} isWide={true} onClose={onClose}>
       <div class="sheet">
-        <SourceField file={file} kind={look?.survey.kind} isDisabled={isWriting} onFile={setFile} />
+        <SourceField file={file} kind={look?.survey.kind} isDisabled={isWriting} onFile={chooseFile} />
         {problem !== undefined && (
           <p class="problem" role="alert">
             {problem}
@@ -121,22 +127,34 @@ export function ImportWindow({ table, onClose }: ImportWindowProps) {
           </div>
         )}
         {look !== undefined && !isWriting && (
-          <Preview table={table} look={look} replaces={replaces} isUnclear={isUnclear} onDecimal={setDecimal} />
+          <Preview table={table} look={look} policy={policy} choices={choices} onChoices={setChoices} />
         )}
         {look !== undefined && file !== undefined && !isWriting && (
           <div class="row">
-            <label class="row">
-              <input type="checkbox" checked={replaces} onChange={(event) => setReplaces(event.currentTarget.checked)} />
-              Overwrite existing items
-            </label>
+            <div class="row" role="radiogroup" aria-labelledby="import-policy">
+              <span id="import-policy" class={hasConflict ? 'problem' : undefined}>
+                If a key has other content:
+              </span>
+              {Object.entries(POLICIES).map(([value, label]) => (
+                <label key={value} class="row">
+                  <input
+                    type="radio"
+                    name="import-policy"
+                    checked={value === policy}
+                    onChange={() => setPolicy(value as Policy)}
+                  />
+                  {label}
+                </label>
+              ))}
+            </div>
             {look.survey.count > UNDO_MAX && <small>An import of more than {amount(UNDO_MAX, 'item')} cannot be undone.</small>}
             <button
               type="button"
               class="main end"
-              disabled={isUnclear || putCount(look, replaces) === 0}
+              disabled={!isReady || putCount(look, policy) === 0}
               onClick={() => void write(look, file)}
             >
-              Import {amount(putCount(look, replaces), 'item')}
+              Import {amount(putCount(look, policy), 'item')}
             </button>
           </div>
         )}
@@ -146,7 +164,7 @@ export function ImportWindow({ table, onClose }: ImportWindowProps) {
 }
 
 /** How many items will be written, as far as was looked. */
-function putCount({ fates, survey }: Look, replaces: boolean): number {
-  const skipped = fates.filter((fate) => fate === 'faulty' || fate === 'again' || (fate === 'there' && !replaces)).length;
+function putCount({ fates, survey }: Look, policy: Policy): number {
+  const skipped = fates.filter(({ kind }) => kind !== 'new' && (kind !== 'existing' || policy !== 'replace')).length;
   return survey.count - skipped;
 }

@@ -1,13 +1,13 @@
 // The first items of an import, and what becomes of each.
-import type { DecimalSeparator } from '../../../data/item-files.js';
 import { itemWords } from '../../../data/item-words.js';
 import { cellText, visible } from '../../../data/plain-json.js';
 import type { TableDescription } from '../../../data/table.js';
 import { count } from '../../../data/words.js';
 import { Segments } from '../../../parts/segments.js';
-import type { Entry } from './entry.js';
-import type { Fate } from './fates.js';
+import type { Fate, Policy } from './fates.js';
 import type { Look } from './looking.js';
+import { type PreviewRow, PreviewTable } from './preview-table.js';
+import type { Choices } from './survey.js';
 
 const SHOWN = 50;
 /** Numbers with each sign before their decimals. */
@@ -16,27 +16,53 @@ const WRITTEN = { '.': '1,234.5', ',': '1.234,5' };
 interface PreviewProps {
   readonly table: TableDescription;
   readonly look: Look;
-  readonly replaces: boolean;
-  /** True while nobody has said how numbers are written that could be read in two ways. */
-  readonly isUnclear: boolean;
-  readonly onDecimal: (sign: DecimalSeparator) => void;
+  readonly policy: Policy;
+  readonly choices: Choices;
+  readonly onChoices: (choices: Choices) => void;
 }
 
-export function Preview({ table, look, replaces, isUnclear, onDecimal }: PreviewProps) {
-  const { entries, fates, notes, survey, decimal } = look;
-  const outcomes = fates.map((fate) => outcomeOf(fate, replaces));
+export function Preview({ table, look, policy, choices, onChoices }: PreviewProps) {
+  const { entries, fates, notes, survey } = look;
+  const { columns, doubt } = survey;
+  const outcomes = fates.map((fate) => outcomeOf(fate, policy));
   const sums = new Map<string, { readonly tone: string; readonly sum: number }>();
   for (const { words, tone } of outcomes) sums.set(words, { tone, sum: (sums.get(words)?.sum ?? 0) + 1 });
-  // What will not be put is worth a look before all else.
-  const order = entries
-    .map((_, place) => place)
-    .sort((one, other) => Number(fates[other] === 'faulty') - Number(fates[one] === 'faulty'));
+  const rows = entries
+    .map((entry, index): PreviewRow => {
+      const { tag, tone } = outcomes[index] as Outcome;
+      const { kind, conflict } = fates[index] as Fate;
+      const problem = entry.fault ?? (policy === 'stop' || (policy === 'skip' && kind === 'duplicate') ? conflict : undefined);
+      return {
+        entry,
+        tag: (
+          <span class="tag" data-tone={tone}>
+            {tag}
+          </span>
+        ),
+        problem: problem && visible(`Line ${entry.line}: ${problem}`),
+      };
+    })
+    // What will not be put is worth a look before all else.
+    .sort((one, other) => Number(other.problem !== undefined) - Number(one.problem !== undefined))
+    .slice(0, SHOWN);
+  const asksDecimal = doubt?.isDecimal || choices.decimal !== undefined;
   return (
     <div class="preview">
-      {survey.doubt !== undefined && (
-        <div class="row" role="alert">
-          <span>{survey.doubt} Select the number format.</span>
-          <Segments label="Number format" choices={WRITTEN} chosen={isUnclear ? undefined : decimal} onChoose={onDecimal} />
+      {(doubt !== undefined || asksDecimal) && (
+        <div class="row">
+          {doubt !== undefined && (
+            <span role="alert">
+              {doubt.text} Select {doubt.isDecimal && 'the number format, or '}the column's type.
+            </span>
+          )}
+          {asksDecimal && (
+            <Segments
+              label="Number format"
+              choices={WRITTEN}
+              chosen={choices.decimal}
+              onChoose={(decimal) => onChoices({ ...choices, decimal })}
+            />
+          )}
         </div>
       )}
       <p class="row" data-testid="fates">
@@ -51,11 +77,20 @@ export function Preview({ table, look, replaces, isUnclear, onDecimal }: Preview
       {notes.map((note) => (
         <small key={note}>{note}</small>
       ))}
-      <ul>
-        {order.slice(0, SHOWN).map((place) => (
-          <PreviewEntry key={place} table={table} entry={entries[place] as Entry} outcome={outcomes[place] as Outcome} />
-        ))}
-      </ul>
+      {columns === undefined ? (
+        <ul>
+          {rows.map((row, index) => (
+            <PreviewEntry key={index} table={table} row={row} />
+          ))}
+        </ul>
+      ) : (
+        <PreviewTable
+          columns={columns}
+          rows={rows}
+          types={choices.types ?? {}}
+          onType={(name, type) => onChoices({ ...choices, types: { ...choices.types, [name]: type } })}
+        />
+      )}
     </div>
   );
 }
@@ -67,42 +102,41 @@ interface Outcome {
   readonly tone: string;
 }
 
-const LEFT = { tag: 'skip', words: 'existing: skipped', tone: '' };
-const REPLACED = { tag: 'overwrite', words: 'existing: overwritten', tone: 'lamp' };
+const NEW = { tag: 'new', words: 'new', tone: 'leaf' };
+const INVALID = { tag: 'invalid', words: 'invalid', tone: 'coral' };
+/** `equal` is for an item without a conflict, unless it is replaced. */
 const OUTCOMES = {
-  new: { tag: 'new', words: 'new', tone: 'leaf' },
-  faulty: { tag: 'invalid', words: 'invalid', tone: 'coral' },
-  again: { tag: 'duplicate', words: 'with a duplicate key', tone: 'coral' },
+  existing: {
+    equal: { tag: 'skip', words: 'already in the table', tone: '' },
+    stop: { tag: 'conflict', words: 'existing, with other content', tone: 'coral' },
+    skip: { tag: 'skip', words: 'existing: skipped', tone: '' },
+    replace: { tag: 'overwrite', words: 'existing: overwritten', tone: 'lamp' },
+  },
+  duplicate: {
+    equal: { tag: 'skip', words: 'repeated: skipped', tone: '' },
+    stop: { tag: 'conflict', words: 'with a duplicate key', tone: 'coral' },
+    skip: { tag: 'skip', words: 'with a duplicate key: skipped', tone: 'lamp' },
+    replace: { tag: 'overwrite', words: 'with a duplicate key: the last row stays', tone: 'lamp' },
+  },
 };
 
-function outcomeOf(fate: Fate, replaces: boolean): Outcome {
-  if (fate === 'there') return replaces ? REPLACED : LEFT;
-  return OUTCOMES[fate];
+function outcomeOf({ kind, conflict }: Fate, policy: Policy): Outcome {
+  if (kind === 'new' || kind === 'faulty') return kind === 'new' ? NEW : INVALID;
+  return OUTCOMES[kind][conflict === undefined && policy !== 'replace' ? 'equal' : policy];
 }
 
-function PreviewEntry({
-  table,
-  entry: { line, item, fault },
-  outcome,
-}: {
-  table: TableDescription;
-  entry: Entry;
-  outcome: Outcome;
-}) {
+function PreviewEntry({ table, row: { entry, tag, problem } }: { table: TableDescription; row: PreviewRow }) {
+  const { item } = entry;
   return (
     <li>
-      <span class="tag" data-tone={outcome.tone}>
-        {outcome.tag}
-      </span>
-      {fault === undefined ? (
+      {tag}
+      {problem === undefined ? (
         <>
           <b>{item && itemWords(table, item)}</b>
           <small>{item && cellText({ M: item }).slice(0, 300)}</small>
         </>
       ) : (
-        <span>
-          Line {line}: {visible(fault)}
-        </span>
+        <span>{problem}</span>
       )}
     </li>
   );

@@ -1,4 +1,5 @@
 // Looks through a whole file before anything of it is written: what it is, and whether it can be read to its end.
+import type { Type } from '../../../data/faults.js';
 import {
   Columns,
   CsvItemReader,
@@ -30,21 +31,35 @@ const ENCODINGS: Readonly<Record<string, string>> = {
   'windows-1252': 'Windows-1252',
 };
 
+/** What the user has chosen for a CSV file. */
+export interface Choices {
+  readonly decimal?: DecimalSeparator | undefined;
+  readonly types?: Readonly<Record<string, Type>>;
+}
+
+export interface SurveyColumn {
+  readonly name: string;
+  readonly type: Type | 'JSON';
+  /** Whether the table or an index fixes its type. */
+  readonly isKey: boolean;
+}
+
 export interface Survey {
   /** What the file is, in words: `CSV, Windows-1252`. */
   readonly kind: string;
   /** How many items it has, with those that cannot be read. */
   readonly count: number;
-  /** A number that could be meant in two ways, in a sentence, where nothing in the file tells which one it is. */
-  readonly doubt: string | undefined;
+  /** The columns of a CSV file. */
+  readonly columns?: readonly SurveyColumn[];
+  /** What the user has to choose before the import, in a sentence. */
+  readonly doubt?: { readonly text: string; readonly isDecimal: boolean } | undefined;
   /** What may be a mistake in it, in sentences. */
   readonly notes: readonly string[];
   /** The cells that are not imported as they are written. */
-  readonly changes: (decimal: DecimalSeparator | undefined) => readonly string[];
+  readonly changes: readonly string[];
   readonly encoding: string;
   readonly table: TableDescription;
-  /** `decimal` is the sign before decimals, if somebody has said it. */
-  readonly reader: (decimal: DecimalSeparator | undefined) => ItemReader;
+  readonly reader: () => ItemReader;
 }
 
 /** Told of the bytes that were read. Answers false to end it. */
@@ -55,7 +70,8 @@ export class StoppedError extends Error {}
 export async function surveyOf(
   file: Blob,
   table: TableDescription,
-  known: Iterable<string>,
+  known: NonNullable<TableKeys['known']>,
+  choices: Choices = {},
   progress: Progress = () => true,
 ): Promise<Survey> {
   if (file.size === 0) throw new UnreadableError('The file is empty.');
@@ -63,17 +79,20 @@ export async function surveyOf(
   const foreign = detectBinaryFormat(head);
   if (foreign !== undefined) throw new UnreadableError(`This is ${foreign.description}. ${foreign.advice}.`);
   const encoding = detectEncoding(head);
-  const names = [...known];
+  const target = { name: table.TableName, keys: keyNamesOf(table), types: definedTypes(table), known };
   try {
     try {
-      return await surveyIn(encoding, file, table, names, progress);
+      return await surveyIn(encoding, file, table, target, choices, progress);
     } catch (error) {
       if (!(error instanceof FileError) || error.remedy !== 'encoding' || encoding !== 'utf-8') throw error;
       // What is no UTF-8 was written by an old program of Windows.
-      return await surveyIn('windows-1252', file, table, names, progress);
+      return await surveyIn('windows-1252', file, table, target, choices, progress);
     }
   } catch (error) {
-    throw error instanceof FileError ? new UnreadableError(`Line ${error.line}: ${error.reason}`) : error;
+    if (!(error instanceof FileError)) throw error;
+    if (error.remedy === 'utf16')
+      throw new UnreadableError('The file looks like UTF-16 without a byte-order mark. Save it as UTF-8.');
+    throw new UnreadableError(error.message.replace(/^line/, 'Line'));
   }
 }
 
@@ -81,19 +100,19 @@ async function surveyIn(
   encoding: string,
   file: Blob,
   table: TableDescription,
-  known: readonly string[],
+  target: TableKeys,
+  choices: Choices,
   progress: Progress,
 ): Promise<Survey> {
   const parts = textOf(file, encoding);
   const first = await parts.next();
   const head = first.done ? '' : first.value.text;
   if (head.trim() === '') throw new UnreadableError('The file contains only blank lines.');
-  const target = { name: table.TableName, keys: keyNamesOf(table), types: definedTypes(table), known };
   const survey = isIon(head)
     ? countingSurvey('Ion', () => new IonItemReader())
     : isJson(head, target)
       ? countingSurvey('JSON', () => new JsonItemReader(target))
-      : csvSurvey(target, csvLayout(head, first.value?.read === file.size, target));
+      : csvSurvey(target, csvLayout(head, first.value?.read === file.size, target), choices);
   survey.see(head);
   for await (const { text, read } of parts) {
     survey.see(text);
@@ -117,7 +136,7 @@ function countingSurvey(kind: string, createReader: () => ItemReader): Looking {
     },
     end: () => {
       count += [...reader.end()].length;
-      return { kind, count, doubt: undefined, notes: [], changes: () => [], reader: createReader };
+      return { kind, count, notes: [], changes: [], reader: createReader };
     },
   };
 }
@@ -133,8 +152,8 @@ function csvLayout(head: string, isComplete: boolean, table: TableKeys): CsvLayo
   }
 }
 
-function csvSurvey({ types }: TableKeys, layout: CsvLayout): Looking {
-  const columns = new Columns(layout, types);
+function csvSurvey(table: TableKeys, layout: CsvLayout, choices: Choices): Looking {
+  const columns = new Columns(layout, table, choices);
   const rows = new DataRowParser(layout, (row) => columns.skip(row));
   let count = 0;
   const take = (text: string, isLast = false) => {
@@ -147,38 +166,29 @@ function csvSurvey({ types }: TableKeys, layout: CsvLayout): Looking {
     see: take,
     end: () => {
       take('', true);
-      const reader = (decimal: DecimalSeparator | undefined) => {
-        columns.resolve(decimal);
-        return new CsvItemReader(columns);
+      const error = columns.resolve();
+      const sentence = ({ line, reason }: { line: number | undefined; reason: string }) => visible(`Line ${line}: ${reason}.`);
+      // A header with types has a column for each type of an attribute.
+      const named = new Map(columns.all.flatMap((column) => (column === undefined ? [] : [[column.name, column] as const])));
+      return {
+        kind: 'CSV',
+        count,
+        columns: [...named.values()],
+        doubt: error && { text: sentence(error), isDecimal: error.remedy === 'decimal' },
+        notes: columns.warnings.map(sentence),
+        changes: columns.changes.map(sentence),
+        reader: () => new CsvItemReader(columns),
       };
-      const doubt = doubtIn(columns);
-      const format = (warnings: Columns['warnings']) => warnings.map(({ line, reason }) => visible(`Line ${line}: ${reason}.`));
-      const changes = (decimal: DecimalSeparator | undefined) => {
-        columns.resolve(decimal ?? (doubt === undefined ? undefined : '.'));
-        return format(columns.changes);
-      };
-      return { kind: 'CSV', count, doubt, notes: format(columns.warnings), changes, reader };
     },
   };
-}
-
-function doubtIn(columns: Columns): string | undefined {
-  try {
-    columns.resolve();
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof FileError)) throw error;
-    return `Line ${error.line}: ${error.reason}.`;
-  }
 }
 
 /** The items of a file that was looked through, a piece at a time. */
 export async function* entriesOf(
   file: Blob,
   { encoding, table, reader }: Survey,
-  decimal?: DecimalSeparator,
 ): AsyncGenerator<{ readonly entries: readonly Entry[]; readonly read: number }> {
-  const reading = reader(decimal);
+  const reading = reader();
   const checked = (entry: FileEntry): Entry =>
     'item' in entry
       ? entryOf(table, entry.line, entry.item)
