@@ -69,6 +69,24 @@ test('numbers are written as JavaScript writes them', () => {
   }
 });
 
+test('the longest safe integers are exact on both sides of each multiple of 10^8', () => {
+  const { below } = generator(3);
+  const multiples = Array.from({ length: 200 }, () => (10_000_000 + below(80_071_992)) * 1e8);
+  for (const number of [Number.MAX_SAFE_INTEGER, ...multiples.flatMap((multiple) => [multiple - 1, multiple])])
+    assert.deepEqual(item({ a: number, b: -number }), { a: { N: `${number}` }, b: { N: `-${number}` } });
+});
+
+test('a long text takes little more room than its bytes, and is still checked', () => {
+  for (const unit of ['a', 'é', '語', '😀']) {
+    const place = area();
+    const a = unit.repeat(100_000);
+    const length = new DocumentEncoder(place.window, place).encode({ Item: { a, b: 1 } }, requestShape('PutItem'));
+    assert.ok(place.read(length).m.Item.attributes.a.S === a, unit);
+    assert.ok(place.limit - place.base < 1.2 * length, unit);
+    assert.throws(() => attribute(`${a}\ud800`), /lone surrogate/);
+  }
+});
+
 test('one encoder goes on after requests that threw, that grew the area, that moved it', () => {
   const place = area();
   const encoder = new DocumentEncoder(place.window, place);

@@ -11,6 +11,7 @@ interface TextBuffer {
 
 interface TextBufferMaker {
   from(memory: ArrayBufferLike): TextBuffer;
+  byteLength(text: string): number;
   prototype: Partial<TextBuffer>;
 }
 
@@ -22,6 +23,9 @@ const textBuffers = ((): TextBufferMaker | undefined => {
 
 const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+/** The size in UTF-8, if the host can tell it without encoding the text. */
+export const measuredSize = (text: string): number | undefined => textBuffers?.byteLength(text);
 
 /** Views of one wasm memory, made again when the memory has grown. */
 export class MemoryWindow {
@@ -70,19 +74,19 @@ export class MemoryWindow {
   }
 
   /**
-   * Writes `text` as UTF-8 at `at`, where three bytes a character are free, and returns how many bytes it took.
+   * Writes `text` as UTF-8 at `at`, where its `size` or else three bytes a character are free, and returns how many bytes it took.
    *
    * Both of the host's functions are told where the text's room ends: into one of 2 GB and more they write nothing, and say so by
    * their count alone.
    *
    * @throws Error when the host has not written all of the text
    */
-  writeText(text: string, at: number): number {
-    const room = text.length * 3;
+  writeText(text: string, at: number, size?: number): number {
+    const room = size ?? text.length * 3;
     if (this.text !== undefined) {
       const written = this.text.utf8Write(text, at, room);
       // No character takes less than a byte for each of its units.
-      if (written >= text.length) return written;
+      if (written >= (size ?? text.length)) return written;
     }
     const { read, written } = textEncoder.encodeInto(text, this.bytes.subarray(at, at + room));
     if (read === text.length) return written;

@@ -2,7 +2,7 @@
 // attribute values. If the area is too small it grows, and keeps what was written.
 import { refuseHalfPairs } from './half-pairs.js';
 import { Tag } from './layout.js';
-import type { MemoryWindow } from './memory.js';
+import { type MemoryWindow, measuredSize } from './memory.js';
 import { NamePlace, nameBytesMax } from './names.js';
 
 /** Where a request is written: the engine, or a fake of it. */
@@ -24,7 +24,9 @@ const firstCapacity = 16 * 1024;
 const namesMax = 1024;
 /** From here on a call copies bytes faster than a loop. */
 const loopBytesMax = 24;
-/** A longer text is encoded before room is made for it. Its worst case would triple the area, and wasm memory never shrinks. */
+/** A longer text is measured where that is cheap. Its worst case would exceed the area that a handle keeps between requests. */
+const unmeasuredLengthMax = 32 * 1024;
+/** Elsewhere, a longer text is encoded before room is made for it. Its worst case would triple the area, and wasm memory never shrinks. */
 const guessedLengthMax = 512 * 1024;
 const utf8 = new TextEncoder();
 
@@ -81,7 +83,7 @@ export class FlatWriter {
   private grow(count: number): void {
     const written = this.bytes.slice(this.base, this.at);
     // The margin keeps the attributes after a large value from doubling the area.
-    const margin = count > guessedLengthMax ? firstCapacity : 0;
+    const margin = count > unmeasuredLengthMax ? firstCapacity : 0;
     this.take(Math.max((this.limit - this.base) * 2, written.length + count + margin));
     this.bytes = this.window.current();
     this.view = this.window.view;
@@ -152,11 +154,12 @@ export class FlatWriter {
   /** A length and the text as UTF-8: a name, a set's member. */
   text(text: string): void {
     const length = text.length;
-    if (length > guessedLengthMax) {
+    const size = length > unmeasuredLengthMax ? measuredSize(text) : undefined;
+    if (size === undefined && length > guessedLengthMax) {
       this.encodedText(text);
       return;
     }
-    this.reserve(length * 3 + 5);
+    this.reserve((size ?? length * 3) + 5);
     if (length <= loopLengthMax) {
       const bytes = this.bytes;
       const start = this.at + 1;
@@ -172,14 +175,14 @@ export class FlatWriter {
         return;
       }
     }
-    this.longText(text);
+    this.longText(text, size);
   }
 
   /** The length goes before the text and is known after it, so its size is guessed and the text moved when the guess was short. */
-  private longText(text: string): void {
-    const guess = varintSize(text.length);
+  private longText(text: string, measured: number | undefined): void {
+    const guess = varintSize(measured ?? text.length);
     const start = this.at + guess;
-    const written = this.window.writeText(text, start);
+    const written = this.window.writeText(text, start, measured);
     // ASCII, which nearly every text is, takes a byte for each character.
     if (written !== text.length) refuseHalfPairs(text);
     const size = varintSize(written);
@@ -256,14 +259,14 @@ export class FlatWriter {
     return at + size;
   }
 
-  /** An integer of up to 15 digits; returns 0, having written nothing that counts, for a longer one. */
+  /** A safe integer, whose quotient below is never rounded up; returns 0, having written nothing that counts, for a larger one. */
   private longInteger(value: number, at: number): number {
     let size = value;
     if (value < 0) {
       this.bytes[at++] = 0x2d;
       size = -value;
     }
-    if (!(size < 1e15)) return 0;
+    if (!(size <= Number.MAX_SAFE_INTEGER)) return 0;
     const high = Math.floor(size / 1e8);
     const end = this.integer(high, at);
     return this.digits(size - high * 1e8, high === 0 ? at : end, 8);

@@ -207,5 +207,6 @@ function revive(node: unknown, bytes: unknown): unknown {
   return Object.fromEntries(names.map((name) => [name[0] === '$' ? name.slice(1) : name, revive(fields[name], bytes)]));
 }
 
+/** The first search is much faster, because JSON is full of quotes. */
 export const parse = (json: string, bytes?: unknown): unknown =>
-  json.includes('"$') ? revive(JSON.parse(json), bytes) : JSON.parse(json);
+  json.includes('$') && json.includes('"$') ? revive(JSON.parse(json), bytes) : JSON.parse(json);
