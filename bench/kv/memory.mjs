@@ -11,12 +11,11 @@ const [OWN, PEER] = ['snowglobe/kv', 'node:sqlite'];
 const KEYS = 5_000;
 const WARM_UP_ROUNDS = 20;
 const SENTENCE = 'The quick brown fox said "hello", and jumped over the lazy dog.\n';
-const RECORD_BYTES = 80;
 
 const idOf = (n) => String(n).padStart(4, '0');
 const BUSY_IDS = Array.from({ length: 100 }, (_, n) => idOf(n));
 const busyId = (n) => BUSY_IDS[n % BUSY_IDS.length];
-const record = (_, id) => ({ id, name: `User ${id}`, isActive: true, roles: ['reader'], score: id / 8 });
+const record = (id) => ({ id, name: `User ${id}`, isActive: true, roles: ['reader'], score: id / 8 });
 
 async function leaveList(store) {
   let left = 20;
@@ -37,7 +36,8 @@ const SMALL = {
 /** The same for values of one size. Bytes take that size in the peer's Base64. Each write differs, or SQLite would skip its pages. */
 function rowsOfSize(label, size, limits = []) {
   const burst = Math.ceil(1e6 / size);
-  const records = Array.from({ length: size / RECORD_BYTES }, record);
+  const records = [];
+  for (let left = size; left > 0; left -= JSON.stringify(records.at(-1)).length + 1) records.push(record(records.length));
   // One character beyond Latin-1, as most prose has, makes V8 use two bytes for each.
   const texts = ['a', 'b'].map((mark) =>
     Buffer.alloc(size, mark + SENTENCE)
