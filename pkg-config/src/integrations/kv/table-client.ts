@@ -15,6 +15,9 @@ interface Output {
   Responses?: { Item?: Item }[];
 }
 
+/** Takes a call's result from a response. A further promise for that would cost a read a twentieth more. */
+type Picker<Result> = (output: Output) => Result;
+
 type Method = 'get' | 'put' | 'update' | 'delete' | 'query' | 'scan' | 'transactGet' | 'transactWrite';
 
 function remedyOf({ name, message }: Error, table: string): string | undefined {
@@ -77,18 +80,20 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
    * Sends a request, or calls a function with the client. It does so synchronously if it can, so that concurrent calls share an RPC, and
    * `db.close()` finds them in flight.
    */
-  async function use(
+  async function use<Result = Output>(
     work: Method | ((doc: DocumentClient) => undefined),
     input?: object,
+    pick?: Picker<Result>,
     onCancelled?: () => void,
-  ): Promise<Output | undefined> {
+  ): Promise<Result | undefined> {
     if (state === 'closed') throw new ClosedError();
     opened ??= open();
     let connection = opened;
     try {
       if (connection instanceof Promise) connection = await connection;
       const { doc } = connection;
-      return await (typeof work === 'string' ? (doc[work](input as never) as Promise<Output>) : work(doc));
+      const output = await (typeof work === 'string' ? (doc[work](input as never) as Promise<Output>) : work(doc));
+      return pick ? pick(output!) : (output as Result);
     } catch (error) {
       if (connection instanceof Promise) opened = undefined;
       else if (isConflict(error as Error)) {
@@ -100,20 +105,25 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
   }
 
   /** Resolves to `undefined` if the request's condition fails. The input has the `TableName`, because a copy with it would be slow. */
-  function send(method: Method, input: object, attempt = 1): Promise<Output | undefined> {
-    const sent = use(method, input);
+  function send<Result = Output>(
+    method: Method,
+    input: object,
+    pick?: Picker<Result>,
+    attempt = 1,
+  ): Promise<Result | undefined> {
+    const sent = use(method, input, pick);
     // A write that meets a transaction has no effect. A pipelined one cannot be resent, because later calls have overtaken it.
     if (keepsOrder() || attempt === ATTEMPTS) return sent;
     return sent.catch(async (error) => {
       if (error?.name !== 'TransactionConflictException') throw error;
       await backOff(attempt);
-      return send(method, input, attempt + 1);
+      return send(method, input, pick, attempt + 1);
     });
   }
 
   /** Resolves to `undefined` after a conflict. It calls `onCancelled` if no condition has failed, so only an item's lock was in the way. */
   const transact = (method: Method, TransactItems: object[], onCancelled?: () => void) =>
-    use(method, { TransactItems }, onCancelled);
+    use(method, { TransactItems }, undefined, onCancelled);
 
   async function close(): Promise<void> {
     if (state === 'open') state = 'closing';
