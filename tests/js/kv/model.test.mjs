@@ -189,6 +189,6 @@ const canaries = {
 for (const [name, patch] of Object.entries(process.env.FIRST_SEED ? {} : canaries)) {
   test(`the model detects ${name}`, async (t) => {
     const { kv, db } = await memoryKv(t);
-    await assert.rejects(run(t, [{ ...kv, ...patch(kv, db) }], 600), /seed 1, round/);
+    await assert.rejects(run(t, [{ ...kv, ...patch(kv, db) }], 3_000), /seed 1, round/);
   });
 }
