@@ -48,7 +48,7 @@ const STANDALONE = {
  */
 const CHUNKS = {
   index: ['index.js', 'entries/core/index.js'],
-  kv: ['integrations/kv/kv.js'],
+  kv: ['kv/kv.js'],
   'cloudflare-client': ['integrations/cloudflare/client/client.js'],
   owner: ['deployments/owner.js', 'deployments/directory.js'],
   encryption: ['database/storage/encryption/encrypted-storage.js'],

@@ -1,7 +1,7 @@
 // `snowglobe/kv` for pages and their workers.
 import { DatabaseClosedError, Snowglobe } from 'snowglobe/core';
-import { openOnHost } from '../integrations/kv/kv.js';
-import type { Kv, KvOptions } from '../integrations/kv/types.js';
+import { openOnHost } from '../kv/kv.js';
+import type { Kv, KvOptions } from '../kv/types.js';
 
 export {
   betterAuthStorage,
@@ -11,7 +11,7 @@ export {
   kvQuery,
   kvTable,
   unstorageDriver,
-} from '../integrations/kv/kv.js';
+} from '../kv/kv.js';
 
 export function openKv(source?: unknown, options?: KvOptions): Kv & AsyncDisposable {
   return openOnHost(source, options, { Snowglobe }, DatabaseClosedError);

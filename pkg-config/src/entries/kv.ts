@@ -1,8 +1,8 @@
 // `snowglobe/kv` for Node, Deno and Bun. Its declarations serve all hosts.
 import { DatabaseClosedError, type OpenOptions, Snowglobe } from 'snowglobe';
 import type { ObjectNamespace } from '../integrations/cloudflare/object-ids.js';
-import { openOnHost } from '../integrations/kv/kv.js';
-import type { ClientSource, Kv, KvOptions } from '../integrations/kv/types.js';
+import { openOnHost } from '../kv/kv.js';
+import type { ClientSource, Kv, KvOptions } from '../kv/types.js';
 
 export type { Kv, KvEntry, KvQuery, KvTransaction } from './kv-client.js';
 export { betterAuthStorage, KvConflictError, keyvStore, kvEntries, kvQuery, kvTable, unstorageDriver } from './kv-client.js';

@@ -8,7 +8,7 @@ import { load } from '../support/compiled.mjs';
 import { generator, randomBytes, randomNumber, randomText } from '../support/random.mjs';
 
 const released = { parse, stringify };
-const { encode, parse: parseCurrent } = await load('integrations/kv/tagged-json.js');
+const { encode, parse: parseCurrent } = await load('kv/tagged-json.js');
 const current = { parse: parseCurrent, stringify: (value) => encode(value).doc };
 const FIRST_SEED = Number(process.env.FIRST_SEED ?? 1);
 const SEEDS = Number(process.env.KV_SEEDS ?? 1);

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { build } from 'esbuild';
 import { inRoot } from '../../../scripts/lib/paths.mjs';
 
-const FOLDER = inRoot('target/js/integrations/kv');
+const FOLDER = inRoot('target/js/kv');
 
 /** `find` must occur once in the file. In `replace`, `$&` is the match. */
 export async function patchedStore(file, find, replace) {

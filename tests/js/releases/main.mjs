@@ -18,7 +18,7 @@ const canaries = CANARIES[name];
 const patchErrors = installPatches(canaries);
 const { default: Deployment } = await import(`./deployments/${name}.mjs`);
 const { DatabaseClosedError, Snowglobe } = await load('entries/node.js');
-const { openOnHost } = await load('integrations/kv/kv.js');
+const { openOnHost } = await load('kv/kv.js');
 /** The entry `snowglobe/kv` would import the bundle, which has no patches. */
 const openKv = (source) => openOnHost(source, undefined, { Snowglobe }, DatabaseClosedError);
 for (const module of imports) await module;

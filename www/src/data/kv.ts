@@ -1,15 +1,8 @@
 // The items of a key-value store: what a person's edit becomes, and how an item is shown. See "Key-value items" in docs/reference/formats.md.
 import { base64, decodeBase64 } from '../../../pkg-config/src/base/bytes.js';
-import {
-  entryOf,
-  expiryAttributes,
-  groupOf,
-  itemKey,
-  newVersion,
-  valueAttribute,
-} from '../../../pkg-config/src/integrations/kv/items.js';
-import { kvTable } from '../../../pkg-config/src/integrations/kv/table.js';
-import { parse } from '../../../pkg-config/src/integrations/kv/tagged-json.js';
+import { entryOf, expiryAttributes, groupOf, itemKey, newVersion, valueAttribute } from '../../../pkg-config/src/kv/items.js';
+import { kvTable } from '../../../pkg-config/src/kv/table.js';
+import { parse } from '../../../pkg-config/src/kv/tagged-json.js';
 import type { AttributeValue, Item } from '../backend/backend.js';
 import { formatJson, JsonSyntaxError, parseJson, scanJson } from '../backend/json.js';
 import { comparableNumber, type Difference, isSame, isSameItem, withAttribute, withDifferences } from './changes.js';

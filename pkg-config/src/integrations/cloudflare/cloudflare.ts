@@ -3,7 +3,7 @@
 export type * from '../../api/status/types.js';
 export type { RequestEvent, RequestEventHandler } from '../../base/request-event.js';
 export { OPTION_NAMES } from '../../database/options/options.js';
-export { kvTable } from '../kv/table.js';
+export { kvTable } from '../../kv/table.js';
 export {
   type ConnectionOptions,
   connect,

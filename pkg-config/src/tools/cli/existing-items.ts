@@ -2,8 +2,8 @@
 import type { Item } from '../../base/formats/item.js';
 import { differingNames, keyId } from '../../base/formats/item-equality.js';
 import type { TableKeys } from '../../base/formats/reader.js';
-import { groupOf, newVersion } from '../../integrations/kv/items.js';
-import { kvTable } from '../../integrations/kv/table.js';
+import { groupOf, newVersion } from '../../kv/items.js';
+import { kvTable } from '../../kv/table.js';
 import { backOff, type Client, type Document } from './client.js';
 
 export const keyOf = ({ keys }: TableKeys, item: Item): Item => Object.fromEntries(keys.map((name) => [name, item[name]!]));

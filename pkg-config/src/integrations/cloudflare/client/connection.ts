@@ -23,7 +23,7 @@ import { isReadinessCheck, readinessResponse } from '../../../database/client/re
 import { type SdkClientConfig, sdkClientConfig } from '../../../database/client/sdk-config.js';
 import { withStatusRoute } from '../../../database/client/status-route.js';
 import type { TableTypes, TypedDocumentClient } from '../../../database/client/typed-client.js';
-import { wrongBinding } from '../../kv/wrong-binding.js';
+import { wrongBinding } from '../../../kv/wrong-binding.js';
 import type { ObjectNamespace } from '../object-ids.js';
 import {
   FLUSH_ARCHIVE,

@@ -1,6 +1,6 @@
 // Resends the batches that an object has rejected in the order in which they were sent, because rejections can arrive in any order.
 import { isWorkerd } from '../../../base/workerd.js';
-import { Turn } from '../../kv/turn.js';
+import { Turn } from '../../../kv/turn.js';
 
 /** A batch that the object may not have executed. */
 export interface Unconfirmed {

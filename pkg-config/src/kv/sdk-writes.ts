@@ -1,6 +1,6 @@
 // Stops the AWS SDK from resending a write of the store that may have been applied. A resent delete loses the value that it has taken.
 // The client's own policy still retries reads, rejected writes, and commits, which have an idempotency token.
-import type { DocumentClient } from '../../database/client/document-client.js';
+import type { DocumentClient } from '../database/client/document-client.js';
 import type { Item, ItemKey } from './items.js';
 
 type Handler = (args: unknown) => Promise<unknown>;

@@ -1,7 +1,7 @@
 // Rejects a store's calls inside the function of its transaction or update, which would repeat them at every attempt.
-import { type AsyncContext, newAsyncContext } from '../../base/async-context.js';
-import { KV_CONTEXT, kvContext } from '../../base/kv-context.js';
-import { requestProbe } from '../../base/request-scopes.js';
+import { type AsyncContext, newAsyncContext } from '../base/async-context.js';
+import { KV_CONTEXT, kvContext } from '../base/kv-context.js';
+import { requestProbe } from '../base/request-scopes.js';
 import { hasMethod } from './connection.js';
 
 /** Equal for the stores on one table of one database. */

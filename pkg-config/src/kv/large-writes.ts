@@ -1,5 +1,5 @@
 // Paces the writes of large values in workerd. An isolate has room for about five of them, and rejects further requests.
-import { isWorkerd } from '../../base/workerd.js';
+import { isWorkerd } from '../base/workerd.js';
 import type { CallQueues } from './call-queues.js';
 import { ATTEMPTS, backOff } from './conflicts.js';
 import type { Item } from './items.js';

@@ -1,5 +1,5 @@
 // Drivers for unstorage, Keyv and Better Auth. They import none of them, and never close the store. Their stored keys are permanent.
-import { binaryBytes } from '../../base/codec/binary.js';
+import { binaryBytes } from '../base/codec/binary.js';
 import { callQueues } from './call-queues.js';
 import { expect } from './expect.js';
 import { checkPrefix, entryOf, exceedsKeyLimit, isWellFormed } from './items.js';

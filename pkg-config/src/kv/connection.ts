@@ -1,6 +1,6 @@
 // Turns the source of a store into a document client.
-import { REPLICA_PROBE, type ReplicaProbe } from '../../base/replica-probe.js';
-import type { DocumentClient } from '../../database/client/document-client.js';
+import { REPLICA_PROBE, type ReplicaProbe } from '../base/replica-probe.js';
+import type { DocumentClient } from '../database/client/document-client.js';
 import { withoutResending } from './sdk-writes.js';
 
 export interface Connection {

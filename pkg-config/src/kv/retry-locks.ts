@@ -1,6 +1,6 @@
 // Lets a store's retries on a common key take turns. The locks are advisory: see "Transactions" in docs/internals/key-value.md.
-import { deferred } from '../../base/deferred.js';
-import { clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
+import { deferred } from '../base/deferred.js';
+import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
 import { callQueues } from './call-queues.js';
 import { BACKOFF_MS_MAX } from './conflicts.js';
 

@@ -1,6 +1,6 @@
 // The retries of a call that has met a concurrent write.
-import { brand } from '../../base/error-brand.js';
-import { retryDelay } from '../../base/retry-delay.js';
+import { brand } from '../base/error-brand.js';
+import { retryDelay } from '../base/retry-delay.js';
 
 export const ATTEMPTS = 50;
 export const BACKOFF_MS_MAX = 480;

@@ -1,6 +1,6 @@
 // The bundle behind all entries of `snowglobe/kv`. It has no engine.
 
-export { DatabaseClosedError } from '../../base/closed-error.js';
+export { DatabaseClosedError } from '../base/closed-error.js';
 export { KvConflictError } from './conflicts.js';
 export { borrow } from './connection.js';
 export { betterAuthStorage, keyvStore, unstorageDriver } from './drivers.js';

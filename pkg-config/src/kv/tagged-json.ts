@@ -1,5 +1,5 @@
 // JSON with tags for the types that it lacks. The format is permanent: see docs/reference/formats.md.
-import { base64, decodeBase64 } from '../../base/bytes.js';
+import { base64, decodeBase64 } from '../base/bytes.js';
 
 /** With its key and metadata, a value of this size fits in an item on AWS. */
 export const SMALL_BYTES_MAX = 400_000;

@@ -1,5 +1,5 @@
 // `clear()`: lists the keys with a prefix, and deletes them. On each key, it takes effect in call order.
-import { requestProbe } from '../../base/request-scopes.js';
+import { requestProbe } from '../base/request-scopes.js';
 import type { ItemKey } from './items.js';
 import { iterate } from './listing.js';
 import type { TableClient } from './table-client.js';

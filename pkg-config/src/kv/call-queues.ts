@@ -1,6 +1,6 @@
 // Chooses the queue of a call. workerd can end a request at any statement, so there a queue has only the calls of one request.
-import { RequestScope, RequestScopes } from '../../base/request-scopes.js';
-import { isWorkerd } from '../../base/workerd.js';
+import { RequestScope, RequestScopes } from '../base/request-scopes.js';
+import { isWorkerd } from '../base/workerd.js';
 import { KeyQueue } from './key-queue.js';
 
 export interface CallQueues {

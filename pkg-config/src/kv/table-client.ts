@@ -1,5 +1,5 @@
 // Sends the requests of one store, and owns its connection, its queues and its watchers.
-import type { DocumentClient } from '../../database/client/document-client.js';
+import type { DocumentClient } from '../database/client/document-client.js';
 import { callQueues } from './call-queues.js';
 import { ATTEMPTS, backOff, hasReason, isConflict } from './conflicts.js';
 import type { Connection } from './connection.js';

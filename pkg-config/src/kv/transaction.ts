@@ -1,5 +1,5 @@
 // `transaction()`: ordinary reads, and one TransactWriteItems on the condition that they are still current. See docs/internals/key-value.md.
-import { outsideKvContext } from '../../base/kv-context.js';
+import { outsideKvContext } from '../base/kv-context.js';
 import { nestedCallError } from './call-guard.js';
 import { ATTEMPTS, backOff, conflictError } from './conflicts.js';
 import { counterExpiry, countOf, overflowError } from './counter.js';

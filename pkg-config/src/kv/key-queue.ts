@@ -1,6 +1,6 @@
 // Starts the calls on each key in call order. See docs/internals/key-value.md.
-import { type Deferred, deferred } from '../../base/deferred.js';
-import { isWorkerd } from '../../base/workerd.js';
+import { type Deferred, deferred } from '../base/deferred.js';
+import { isWorkerd } from '../base/workerd.js';
 import { Turn } from './turn.js';
 
 /** The kind of a call that sends one request on a connection that keeps their order. Once it has started, no later call waits for it. */

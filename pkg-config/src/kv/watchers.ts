@@ -1,6 +1,6 @@
 // `watch()` and `watchList()`: live queries, whose items also leave at their expiry.
-import { outsideKvContext } from '../../base/kv-context.js';
-import { untrackedTimeout } from '../../base/zones.js';
+import { outsideKvContext } from '../base/kv-context.js';
+import { untrackedTimeout } from '../base/zones.js';
 import { entryOf, type Item, type ItemKey, isLive } from './items.js';
 import { iterate, selection } from './listing.js';
 import type { TableClient } from './table-client.js';

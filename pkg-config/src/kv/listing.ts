@@ -1,5 +1,5 @@
 // Selects the items with a prefix: page by page, or as the request of a live query.
-import { outsideKvContext } from '../../base/kv-context.js';
+import { outsideKvContext } from '../base/kv-context.js';
 import { expect } from './expect.js';
 import { checkPrefix, entryOf, groupOf, type Item, isLive, itemKey } from './items.js';
 import { checked } from './options.js';

@@ -1,5 +1,5 @@
 // Converts between entries and items. The layout is permanent: see docs/reference/formats.md.
-import { base64 } from '../../base/bytes.js';
+import { base64 } from '../base/bytes.js';
 import { expect } from './expect.js';
 import { checkValueSize, encode, parse, SMALL_BYTES_MAX, typeName, utf8Size } from './tagged-json.js';
 import type { KvEntry } from './types.js';

@@ -1,6 +1,6 @@
 // The sources that only `snowglobe/kv` accepts: options of a database, and Durable Object bindings.
-import type { OpenOptions, Snowglobe } from '../../api/snowglobe.js';
-import { absolutePath } from '../../base/paths.js';
+import type { OpenOptions, Snowglobe } from '../api/snowglobe.js';
+import { absolutePath } from '../base/paths.js';
 import type { Address } from './call-guard.js';
 import { borrow, hasMethod, isClientSource, type Opener } from './connection.js';
 import { expect } from './expect.js';
