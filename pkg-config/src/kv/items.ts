@@ -78,9 +78,16 @@ function scalarOf(value: unknown): string | number | Uint8Array | undefined {
   return typeName(bytes) === 'Uint8Array' && bytes.length > 0 ? new Uint8Array(bytes) : undefined;
 }
 
-/** The characters that take six in JSON. A large string of them would exceed a request over HTTP, and a line of an export. */
+/** The characters that take six in JSON. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: it looks for them
-const LONG_ESCAPES = /[\0-\x07\v\x0e-\x1f]/;
+const LONG_ESCAPE = /[\0-\x07\v\x0e-\x1f]/g;
+
+/** Whether a string's JSON could exceed a request over HTTP, or a line of an export. Any other stays in `val`, which 0.8.0 can read. */
+function hasManyEscapes(text: string): boolean {
+  LONG_ESCAPE.lastIndex = 0;
+  for (let count = 0; LONG_ESCAPE.test(text);) if (++count > SMALL_BYTES_MAX) return true;
+  return false;
+}
 
 export function valueAttribute(value: unknown): Partial<Item> {
   expect(value !== undefined, 'value', 'defined');
@@ -92,7 +99,7 @@ export function valueAttribute(value: unknown): Partial<Item> {
   const size = separate + (typeof stored === 'string' ? sizeNear(stored, SMALL_BYTES_MAX - separate) : stored.length);
   if (size <= SMALL_BYTES_MAX) return attribute;
   checkValueSize(size);
-  const isEscaped = typeof val === 'string' && LONG_ESCAPES.test(val);
+  const isEscaped = typeof val === 'string' && hasManyEscapes(val);
   const large = isEscaped ? { doc: `{"$text":[0,${size}]}`, snowglobeBytes: new TextEncoder().encode(val) } : attribute;
   return { ...large, snowglobeLarge: true };
 }

@@ -69,6 +69,7 @@ test('only a value that AWS would reject is marked, and only one that base64 mak
   for (const [value, attributes] of [
     ['\0'.repeat(400_000), 'val'],
     ['\n'.repeat(400_001), 'snowglobeLarge val'],
+    ['\x1b.'.repeat(400_000), 'snowglobeLarge val'],
     ['\0'.repeat(400_001), 'doc snowglobeBytes snowglobeLarge'],
     [new Uint8Array(400_000), 'val'],
     [new Uint8Array(400_001), 'snowglobeLarge val'],
