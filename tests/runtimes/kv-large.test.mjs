@@ -58,6 +58,8 @@ test(`an object lists and clears ${LISTED} values`, async () => {
 test('20 concurrent writes succeed, from one request, from 20, and from inside', async () => {
   await Promise.all(range(20).map((at) => send('burst/outside', 'one', at)));
   assert.equal(await send('burst/outside', 'list'), 20);
+  // Their responses exceed an RPC message, so they are streamed.
+  assert.equal(await send('burst/outside', 'gather', 9), 9);
   await assertFitsIsolate('burst');
   for (const where of ['outside', 'inside']) assert.equal(await send(`burst/${where}`, 'burst', BURST), BURST, where);
   await assertFitsIsolate('burst');

@@ -24,6 +24,10 @@ const CASES = {
     for await (const { value } of kv.list('values/')) if (isBytesOf(count, value)) count++;
     return count;
   },
+  async gather(kv, count) {
+    const values = await Promise.all(range(count).map((at) => kv.get(keyOf(at))));
+    return values.filter((value, at) => isBytesOf(at, value)).length;
+  },
   one: (kv, at) => kv.set(keyOf(at), bytesOf(at)).then(() => {}),
   /** Each large write is followed by a call on its key, which must not overtake it. */
   async burst(kv, count) {

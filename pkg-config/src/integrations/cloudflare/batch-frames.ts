@@ -62,11 +62,18 @@ export function parseBatch(frame: Uint8Array): Batch | undefined {
 
 /**
  * The client bounds a response by the size of its items, but an encoding can be several times larger. A response that exceeds a message is
- * streamed, because its writes cannot be repeated.
+ * streamed, because its writes cannot be repeated. The stream removes each one from `responses`: an isolate has no room for a copy of all.
  */
-export function batchResponse(responses: readonly Uint8Array[]): Uint8Array | ReadableStream {
-  const frame = join(RESPONSE_HEADER, responses);
-  return frame.length > MESSAGE_BYTES_MAX ? new Response(frame).body! : frame;
+export function batchResponse(responses: Uint8Array[]): Uint8Array | ReadableStream {
+  if (responses.reduce((bytes, { length }) => bytes + length, 0) <= MESSAGE_BYTES_MAX) return join(RESPONSE_HEADER, responses);
+  const header = [...RESPONSE_HEADER];
+  return new ReadableStream({
+    type: 'bytes',
+    pull(controller) {
+      controller.enqueue(join(header.splice(0), responses.splice(0, 1)));
+      if (responses.length === 0) controller.close();
+    },
+  });
 }
 
 /** Undefined for any other response. */
