@@ -4,6 +4,7 @@ import type { KvEntry } from './types.js';
 
 const EXPIRED = 'expiresMs <= :now';
 const MISSING = 'attribute_not_exists(pk)';
+const IS_LIVE = `NOT ${MISSING} AND NOT ${EXPIRED}`;
 
 /** A text that is built for each call must also be flattened and hashed again, so all are built once. */
 const conditionsOf = (text: string) => [text, `${text} OR version = :own`];
@@ -25,6 +26,14 @@ export function conditional(input: Record<string, unknown>, expected: string | n
   if (own) values[':own'] = own;
   input.ConditionExpression = (expected === null ? IS_ABSENT : isUnversioned ? IS_UNVERSIONED : HAS_VERSION)[own ? 1 : 0];
   input.ExpressionAttributeValues = values;
+  return input;
+}
+
+/** Makes a write fail for an absent or expired item, and returns it. The error has an expired item. */
+export function ifLive(input: Record<string, unknown>): object {
+  input.ConditionExpression = IS_LIVE;
+  input.ExpressionAttributeValues = { ':now': Date.now() };
+  input.ReturnValuesOnConditionCheckFailure = 'ALL_OLD';
   return input;
 }
 

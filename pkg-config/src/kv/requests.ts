@@ -1,5 +1,5 @@
 // The requests that read, write and remove one item.
-import { conditional } from './expressions.js';
+import { conditional, ifLive } from './expressions.js';
 import { type ItemKey, newItem } from './items.js';
 import { isPaced } from './large-writes.js';
 import type { TableClient } from './table-client.js';
@@ -22,7 +22,14 @@ export function write(client: TableClient, Key: ItemKey, attribute: object, expi
   return isPaced(Item) ? client.pace(() => client.send('put', input(), result)) : client.send('put', input(), result);
 }
 
-export function remove(client: TableClient, Key: ItemKey, ifVersion?: string | null) {
-  const input = conditional({ TableName: client.TableName, Key, ReturnValues: 'ALL_OLD' }, ifVersion);
-  return client.send('delete', input, ({ Attributes }) => Attributes);
+export const take = (client: TableClient, Key: ItemKey) =>
+  client.send('delete', { TableName: client.TableName, Key, ReturnValues: 'ALL_OLD' }, ({ Attributes }) => Attributes);
+
+/** Resolves to `true` if it has removed a live item. The condition shows that, because the old item can have megabytes. */
+export function remove(client: TableClient, Key: ItemKey, ifVersion?: string | null): Promise<boolean | undefined> {
+  const input = { TableName: client.TableName, Key };
+  const wasLive = () => ifVersion !== null;
+  if (ifVersion !== undefined) return client.send('delete', conditional(input, ifVersion), wasLive);
+  // Later calls may overtake the removal of an expired item, which counts as absent. If that fails, TTL deletes it.
+  return client.send('delete', ifLive(input), wasLive, ({ Item }) => Item && remove(client, Key, null).catch(() => false));
 }

@@ -5,11 +5,11 @@ import { clear } from './clear.js';
 import { clientAddress, type Opener } from './connection.js';
 import { expect } from './expect.js';
 import { increment } from './increment.js';
-import { checkPrefix, entryOf, expiryAfter, type Item, isLive, itemKey, liveEntry, valueAttribute } from './items.js';
+import { checkPrefix, entryOf, expiryAfter, type Item, itemKey, liveEntry, valueAttribute } from './items.js';
 import { isPaced } from './large-writes.js';
 import { checkGroup, iterate } from './listing.js';
 import { checked, expectNoCondition } from './options.js';
-import { read, remove, write } from './requests.js';
+import { read, remove, take, write } from './requests.js';
 import { retryLocks } from './retry-locks.js';
 import { kvTable } from './table.js';
 import { tableClient } from './table-client.js';
@@ -71,14 +71,14 @@ export function openStore(
       guard.check('delete', 'write');
       const { ifVersion } = checked(options, 'ifVersion');
       const Key = itemKey(key);
-      return isLive(await client.enqueue(Key, 'write', () => remove(client, Key, ifVersion)));
+      return !!(await client.enqueue(Key, 'write', () => remove(client, Key, ifVersion)));
     },
     async take(key, options?: unknown) {
       guard.check('take', 'write');
       // Other arguments are ignored, as from `keys.map(kv.take)`.
       expectNoCondition(options, 'use delete() for a condition');
       const Key = itemKey(key);
-      return liveEntry<never>(await client.enqueue(Key, 'write', () => remove(client, Key)))?.value;
+      return liveEntry<never>(await client.enqueue(Key, 'write', () => take(client, Key)))?.value;
     },
     async increment(key, options) {
       guard.check('increment', 'write');

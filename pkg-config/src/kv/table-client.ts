@@ -18,6 +18,9 @@ interface Output {
 /** Takes a call's result from a response. A further promise for that would cost a read a twentieth more. */
 type Picker<Result> = (output: Output) => Result;
 
+/** Takes a call's result from a conflict. */
+type Fallback<Result> = (error: Error & { Item?: object }) => Promise<Result | undefined> | undefined;
+
 type Method = 'get' | 'put' | 'update' | 'delete' | 'query' | 'scan' | 'transactGet' | 'transactWrite';
 
 function remedyOf({ name, message }: Error, table: string): string | undefined {
@@ -84,7 +87,7 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
     work: Method | ((doc: DocumentClient) => undefined),
     input?: object,
     pick?: Picker<Result>,
-    onCancelled?: () => void,
+    onConflict?: Fallback<Result>,
   ): Promise<Result | undefined> {
     if (state === 'closed') throw new ClosedError();
     opened ??= open();
@@ -96,10 +99,7 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
       return pick ? pick(output!) : (output as Result);
     } catch (error) {
       if (connection instanceof Promise) opened = undefined;
-      else if (isConflict(error as Error)) {
-        if (!hasReason(error as Error, 'ConditionalCheckFailed')) onCancelled?.();
-        return undefined;
-      }
+      else if (isConflict(error as Error)) return onConflict?.(error as Error);
       throw explained(error as Error, TableName);
     }
   }
@@ -109,21 +109,22 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
     method: Method,
     input: object,
     pick?: Picker<Result>,
+    onConflict?: Fallback<Result>,
     attempt = 1,
   ): Promise<Result | undefined> {
-    const sent = use(method, input, pick);
+    const sent = use(method, input, pick, onConflict);
     // A write that meets a transaction has no effect. A pipelined one cannot be resent, because later calls have overtaken it.
     if (keepsOrder() || attempt === ATTEMPTS) return sent;
     return sent.catch(async (error) => {
       if (error?.name !== 'TransactionConflictException') throw error;
       await backOff(attempt);
-      return send(method, input, pick, attempt + 1);
+      return send(method, input, pick, onConflict, attempt + 1);
     });
   }
 
   /** Resolves to `undefined` after a conflict. It calls `onCancelled` if no condition has failed, so only an item's lock was in the way. */
   const transact = (method: Method, TransactItems: object[], onCancelled?: () => void) =>
-    use(method, { TransactItems }, undefined, onCancelled);
+    use(method, { TransactItems }, undefined, (error) => void (hasReason(error, 'ConditionalCheckFailed') || onCancelled?.()));
 
   async function close(): Promise<void> {
     if (state === 'open') state = 'closing';

@@ -142,6 +142,29 @@ test('each driver takes one', async (t) => {
   assert.deepEqual(await Array.fromAsync(kv.scan()), []);
 });
 
+test('delete() transfers no live value, and also removes an expired item', async (t) => {
+  const { doc, counted, kv, sent, plant } = await memoryKv(t);
+  const returned = [];
+  counted.middlewareStack.add((next) => async (args) => {
+    const result = await next(args);
+    if (result.output.Attributes) returned.push(args.input.Key);
+    return result;
+  });
+  const value = new Uint8Array(500_000);
+  const [version] = await Promise.all([kv.set('a', value), kv.set('b', value)]);
+  sent.length = 0;
+  const deleted = [kv.delete('a', { ifVersion: null }), kv.delete('a', { ifVersion: version }), kv.delete('b'), kv.delete('b')];
+  assert.deepEqual([await Promise.all(deleted), sent.length, returned], [[false, true, true, false], 4, []]);
+  for (const key of 'abc') await plant(key, { val: 1, expiresMs: 1 });
+  const expired = await Promise.all([kv.delete('a'), kv.delete('b', { ifVersion: null }), kv.delete('c'), kv.set('c', 2)]);
+  assert.deepEqual(expired.slice(0, 3), [false, false, false]);
+  const { Items } = await doc.scan({ TableName, ConsistentRead: true });
+  assert.deepEqual(
+    Items.map(({ sk, val }) => [sk, val]),
+    [['c', 2]],
+  );
+});
+
 test('clear() deletes one at a time', async (t) => {
   const { kv, sent } = await memoryKv(t);
   for (const key of 'abc') await kv.set(`large/${key}`, samples['large/bytes']);
