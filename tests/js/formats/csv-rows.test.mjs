@@ -43,6 +43,13 @@ test('comments are skipped and reported', async () => {
   assert.deepEqual(await readAll('id\n#a', table), [{ id: { S: '#a' } }]);
 });
 
+test('a comment below the header can have commas', async () => {
+  const idsOf = async (text) => (await readAll(text, table)).map(({ id }) => id.S);
+  assert.deepEqual(await idsOf('id,x,y\n# moved, see below\na,b,c\n# one, two, three, four\n'), ['a']);
+  assert.deepEqual(await idsOf('id,x,y\n# of users,5\n# 1, b, c\n#2, b\n'), ['# of users', '# 1', '#2']);
+  assert.deepEqual(await idsOf('id, x, y\n# of users, 5\n'), ['# of users']);
+});
+
 test('a late row of a file without a header is not taken for one', async () => {
   await assert.rejects(readAll(`${'fr,French\n'.repeat(60)}id,Indonesian\nit,Italian`, table), { remedy: 'columns' });
 });

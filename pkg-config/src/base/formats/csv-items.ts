@@ -13,6 +13,12 @@ const FOOTER = /^(?:\(\d+ rows?(?: affected)?\)|\x1a)$/;
 /** A cell of the line that Markdown and SQL clients draw below the header. */
 const RULE = /^(?::?-[-+]+:?)?$/;
 
+/** A comment that its commas have split, such as `# moved, see below`. The short row `# of users,5` is data. */
+function isSplitComment({ cells, padded }: Row, { header, isPadded }: CsvLayout): boolean {
+  if (isPadded || cells.length === header.length || !cells[0]!.startsWith('# ')) return false;
+  return cells.every((_, index) => index === 0 || padded?.[index]?.startsWith(' '));
+}
+
 /** Parses the rows below the header. Skips blank rows, comments, rules, footers, Markdown code fences, and repeated headers of concatenated files. */
 export class DataRowParser {
   private readonly parser: CsvParser;
@@ -32,12 +38,14 @@ export class DataRowParser {
     }
   }
 
-  private isData({ line, cells }: Row): boolean {
+  private isData(row: Row): boolean {
+    const { line, cells } = row;
     const { headerLine, header } = this.layout;
     if (line <= headerLine || cells.every((cell, index) => cell.trim() === '' || (index === 0 && /^```\w*$/.test(cell))))
       return false;
     if (header.length > 1) {
       if (cells.length === 1 && (isComment(cells) || FOOTER.test(cells[0]!))) return false;
+      if (isSplitComment(row, this.layout)) return false;
       if (headerLine > 0 && line === headerLine + 1 && cells.every((cell) => RULE.test(cell))) return false;
     }
     // With a single column, a key that equals its name is as likely as a repeated header.
