@@ -22,7 +22,10 @@ export const isPlainObject = (value: unknown): value is Record<string, unknown> 
   typeName(value) === 'Object' && hasPlainPrototype(value);
 
 export function checkValueSize(bytes: number): void {
-  if (bytes > VALUE_BYTES_MAX) throw new RangeError('The encoded value exceeds 4,000,000 bytes');
+  if (bytes > VALUE_BYTES_MAX)
+    throw new RangeError(
+      'The encoded value exceeds 4,000,000 bytes. Split it, or give a long string its own key, where it needs no JSON escapes',
+    );
 }
 
 export const utf8Size = (text: string): number => globalThis.Buffer?.byteLength(text) ?? new Blob([text]).size;
