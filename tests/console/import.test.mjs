@@ -385,6 +385,17 @@ test("the header chooses a column's type, and the import stops at what a program
   await page.close();
 });
 
+test('the preview and the grid show numbers as they are stored', async () => {
+  const page = await open(`/table/${TableName}/items?q=id+%3D+zeros`);
+  const expected = [/^1\.1$/, /^20$/];
+  await paste(page, 'id,at,release,amount\nzeros,1,1.10,20.00\n');
+  for (const name of expected) await dialog(page).getByRole('cell', { name }).waitFor();
+  await dialog(page).getByRole('button', { name: 'Import 1 item' }).click();
+  await told(page, 'Imported 1 item into Note');
+  for (const name of expected) await rows(page).getByText(name).waitFor();
+  await page.close();
+});
+
 /** More maps in each other than an item may have, which only the service counts. */
 const DEEP = `${'{"a":'.repeat(40)}1${'}'.repeat(40)}`;
 

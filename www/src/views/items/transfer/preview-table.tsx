@@ -1,8 +1,10 @@
 // The first rows of a CSV file. The header chooses the type of each column.
 import type { ComponentChildren } from 'preact';
+import type { Item } from '../../../backend/backend.js';
 import { TYPES, type Type } from '../../../data/faults.js';
 import { cellText, visible } from '../../../data/plain-json.js';
 import { valueIn } from '../../../data/table.js';
+import { asStored } from './as-stored.js';
 import type { Entry } from './entry.js';
 import type { SurveyColumn } from './survey.js';
 
@@ -57,7 +59,7 @@ export function PreviewTable({ columns: all, rows, types, onType }: PreviewTable
             <tr key={line}>
               <td>{tag}</td>
               {problem === undefined ? (
-                columns.map(({ name }) => <td key={name}>{item && cellText(valueIn(item, name)).slice(0, 100)}</td>)
+                <Cells columns={columns} item={asStored(item ?? {})} />
               ) : (
                 <td class="whole" colSpan={columns.length}>
                   {problem}
@@ -68,5 +70,15 @@ export function PreviewTable({ columns: all, rows, types, onType }: PreviewTable
         </tbody>
       </table>
     </section>
+  );
+}
+
+function Cells({ columns, item }: { columns: readonly SurveyColumn[]; item: Item }) {
+  return (
+    <>
+      {columns.map(({ name }) => (
+        <td key={name}>{cellText(valueIn(item, name)).slice(0, 100)}</td>
+      ))}
+    </>
   );
 }

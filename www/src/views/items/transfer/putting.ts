@@ -11,6 +11,7 @@ import { sentenceOf } from '../../../state/notices.js';
 import type { Undo } from '../../../state/undo-history.js';
 import type { Writer } from '../../../state/writer.js';
 import { undoOf } from '../undo.js';
+import { asStored } from './as-stored.js';
 import type { Entry } from './entry.js';
 import { conflictOf, type Policy, readStored } from './fates.js';
 import { callWithRetry, writeBatch } from './retry.js';
@@ -107,7 +108,11 @@ export class Putting {
   end(): void {
     const { TableName: table } = this.#table;
     if (this.#written === undefined) rewritten.value = { table };
-    else changes.value = [...this.#written.values()].map(({ after: item }) => ({ table, key: keyOf(this.#table, item), item }));
+    else
+      changes.value = [...this.#written.values()].map(({ after }) => {
+        const item = asStored(after);
+        return { table, key: keyOf(this.#table, item), item };
+      });
   }
 
   /** Makes items that are not there, all in one request: each has its condition, which a batch cannot have. */
