@@ -4,7 +4,9 @@ import { fakeModule } from './fake-engine.mjs';
 
 export const { Snowglobe } = await load('api/snowglobe.js');
 const { installEngine } = await load('database/engine/engine.js');
+const { installPlatform } = await load('deployments/platform.js');
 
+installPlatform((await load('entries/platforms/server.js')).server);
 const module = fakeModule();
 installEngine(() => module);
 
