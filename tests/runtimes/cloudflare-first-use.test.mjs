@@ -62,7 +62,7 @@ test('the package creates no error at the top level of a Worker', async () => {
 for (const name of Object.keys(CLIENTS)) {
   test(`a Worker with only the entry ${name} is one script within the size limit, and reaches an object`, async (t) => {
     const [bytes, ...others] = bundles[name].map(({ contents }) => Buffer.byteLength(contents));
-    assertSize(t, 'client Worker', bytes);
+    assertSize(t, name === 'cloudflare-client' ? 'client Worker' : 'client Worker with the key-value store', bytes);
     assert.deepEqual([others, await get(`${name}/`)], [[], 1]);
   });
 }
