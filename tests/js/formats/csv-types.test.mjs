@@ -125,6 +125,17 @@ test('amounts as banks write them', async () => {
   await assert.rejects(readAll('id,tags,weight\na,"1,2",1.250', table), { column: 'weight', remedy: 'decimal' });
 });
 
+test('between commas, pairs of integers may be lists, so they stay strings until the user names the separator', async () => {
+  const cells = ['10,20', '30', '0,1'];
+  assert.deepEqual(await column(cells), {
+    values: strings(cells),
+    warnings: ["2: x is '10,20', so the numbers in this column are strings too (decimal)"],
+  });
+  const numbers = [{ N: '10.20' }, { N: '30' }, { N: '0.1' }];
+  assert.deepEqual((await column(cells, { decimal: ',' })).values, numbers);
+  assert.deepEqual((await column(cells, {}, ',', { ...table, known: new Map([['x', 'N']]) })).values, numbers);
+});
+
 test("an inferred column takes the type of the table's attribute", async () => {
   const into = (type, cells, options) => column(cells, options, ',', { ...table, known: new Map([['x', type]]) });
   for (const [type, cells, values, options] of [

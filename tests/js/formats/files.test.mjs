@@ -97,8 +97,8 @@ describe('separated values', () => {
       [stray],
     ]);
     assert.deepEqual(await totals('id,total\na,"3,50"\nb,n/a\nc,12\n', { decimal: ',' }), [mixed, [stray]]);
-    assert.deepEqual(await totals('id,total\na,"1,250"\nb,n/a\nc,"1,2"\nd,5\n'), [
-      [{ N: '1.250' }, undefined, { N: '1.2' }, { N: '5' }],
+    assert.deepEqual(await totals('id,total\na,"1,250"\nb,n/a\nc,"1,02"\nd,5\n'), [
+      [{ N: '1.250' }, undefined, { N: '1.02' }, { N: '5' }],
       [stray],
     ]);
     assert.deepEqual(await totals('id,total\na,"1,2"\nb,5\n', { types: { total: 'N' } }), [[{ N: '1.2' }, { N: '5' }], []]);

@@ -154,15 +154,23 @@ export class Columns {
     const inferred = this.all.filter((column): column is Column => column?.isDeclared === false);
     const numeric = (): Column[] => this.all.filter((column): column is Column => column?.type === 'N');
     for (const column of inferred) column.type = adoptedType(column) ?? column.statistics.type;
-    this.decimal = specified ?? inferDecimal(numeric());
-    // Between commas and beside decimal points, `"1,2"` is a list.
+    const candidates = numeric();
+    // Between commas, `"1,2"` is a list, unless its column is known to have numbers or another cell shows a decimal comma.
+    const mayHaveComma =
+      delimiter !== ',' ||
+      candidates.some(
+        (column) =>
+          column.statistics.provesComma ||
+          ((column.isDeclared || adoptedType(column)) && column.statistics.separators.has(',')),
+      );
+    this.decimal = specified ?? (mayHaveComma ? inferDecimal(candidates) : '.');
     if (delimiter === ',' && this.decimal === '.')
       for (const column of inferred)
         if (column.type === 'N' && !adoptedType(column) && column.statistics.separators.has(',')) column.type = 'S';
     return (
       inferred.map(findStoredMismatch).find(Boolean) ??
       findContradiction(numeric(), this.decimal, specified !== undefined) ??
-      (specified === undefined ? findAmbiguity(numeric(), delimiter) : undefined)
+      (specified === undefined ? findAmbiguity(candidates, delimiter) : undefined)
     );
   }
 

@@ -25,6 +25,8 @@ const IP_ADDRESS = /^\d{1,3}(?:\.(?:1\d\d|2[0-4]\d|25[0-5])){3}$/;
 const TELEPHONE_NUMBER = /^\s*\+\d{7,}\s*$/;
 /** `(1)`, `1-` and `+49` are numbers only beside other numbers. `+40,00` is an amount in any case. */
 const NUMBER_IN_CONTEXT = /[)-]\s*$|^\s*\+(?!.*[.,]\d\d?\s*$)/;
+/** `10,20` may be a list of two integers, unlike `750,00`, `-8,78` and `0,750`. */
+const INTEGER_PAIR = /^(?!0,\d{3})\d+,(?:0|[1-9]\d*)$/;
 /** Once a column has this many strings, and no other type comes close, its other cells are not examined. */
 const DECISIVE_STRINGS = 1_000;
 
@@ -61,6 +63,8 @@ export class ColumnStatistics {
   private hasDistinctStrings = false;
   /** The decimal separators of unambiguous numbers, with the first number for each. */
   readonly separators = new Map<DecimalSeparator, Cell>();
+  /** Whether a number needs a decimal comma, and cannot be a list. */
+  provesComma = false;
   /** The first number whose value depends on the decimal separator. */
   firstAmbiguous: Cell | undefined;
   /** Numbers such as 1.200, which change only if the decimal separator is a comma. */
@@ -98,6 +102,7 @@ export class ColumnStatistics {
     if (separators.length === 0 || !fitsNumberType(text)) return false;
     if (separators.length === 1 && !this.separators.has(separators[0]!)) this.separators.set(separators[0]!, { line, text });
     else if (separators.length === 2 && /[.,]/.test(text)) this.firstAmbiguous ??= { line, text };
+    this.provesComma ||= separators.length === 1 && separators[0] === ',' && !INTEGER_PAIR.test(text);
     if (!isJsonNumber(cell.trim())) this.changes.add('number', line, cell);
     else if (separators.length === 2 && text.includes('.')) this.pointed.add(line, cell);
     this.hasNegatives ||= text.startsWith('-');
