@@ -19,6 +19,14 @@ export class Spool {
       this.memoryBytes += chunk.length;
       return;
     }
+    await this.appendToFile(chunk).catch((cause: Error) => {
+      const variable = process.platform === 'win32' ? 'TEMP' : 'TMPDIR';
+      const reason = `cannot write a temporary file in ${tmpdir()} (${cause.message})`;
+      throw new Error(`${reason}. Set ${variable} to a writable directory with room for the data`, { cause });
+    });
+  }
+
+  private async appendToFile(chunk: Uint8Array): Promise<void> {
     if (this.file === undefined) {
       const path = join(tmpdir(), `snowglobe-${randomUUID()}`);
       this.file = await open(path, 'ax+', 0o600);
