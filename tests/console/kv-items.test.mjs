@@ -223,3 +223,11 @@ test('a query finds entries by key, value and expiry', async () => {
   assert.match(readLine(kvTable, 'value.on = true', known).misspellings[0].advice, /value contains/);
   assert.equal(readLine({ ...kvTable, TableName: 'Other' }, 'key = a', known).conditions[0].name, 'key');
 });
+
+test('an item of a store gets a new version under any table name, and another item keeps its own', () => {
+  const table = { ...kvTable, TableName: 'Sessions' };
+  const item = { ...KEY, val: S('x'), version: S('0123456789abcdef') };
+  assert.notDeepEqual(versioned(table, item).version, item.version);
+  const other = { ...item, version: S('4.10') };
+  assert.deepEqual(versioned(table, other), other);
+});

@@ -5,13 +5,15 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
+import { syncBuiltinESMExports } from 'node:module';
+import os, { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { kvTable, openKv } from 'snowglobe/kv';
 import { defineTable } from 'snowglobe/schema';
+import { Spool } from '../../../target/js/tools/cli/spool.js';
 import { cli, tuningFlags } from '../../support/package.mjs';
 import { runWarmCommand } from '../../support/warm-process.mjs';
 
@@ -140,9 +142,30 @@ test('an edited item of a key-value store gets a new version, and an unchanged o
     const load = async (input, ...more) => (await run(['import', '-', '--table', table, ...flags, ...more], input)).code;
     const edited = exported.replace('light', 'dark');
     assert.deepEqual([await load(exported), await load(edited), (await entry()).version], [0, 1, version]);
+    assert.deepEqual([await load(exported, '--replace'), (await entry()).version], [0, version]);
     assert.deepEqual([await load(edited, '--replace'), await load(edited), (await entry()).value], [0, 0, 'dark']);
     assert.notEqual((await entry()).version, version);
   }
+});
+
+test('the strings of a key-value store do not turn an imported counter into a string', async () => {
+  const { flags, use } = await directory();
+  await use((db) => openKv(db).set('theme', 'light'));
+  await run(['import', '-', '--table', kvTable.TableName, ...flags], 'pk,sk,val\nvisits,visits,5\n');
+  assert.equal(await use((db) => openKv(db).get('visits')), 5);
+});
+
+test('a pipe that finds no room for its temporary file names the remedy', async (t) => {
+  const missing = join(folder, 'missing');
+  t.mock.method(os, 'tmpdir', () => missing);
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+  const spool = new Spool();
+  await spool.append(new Uint8Array(32 * 2 ** 20));
+  await assert.rejects(spool.append(new Uint8Array(1)), /temporary file in .*missing .*Set (TMPDIR|TEMP) to/);
 });
 
 test('an interrupted import says what it has stored', {

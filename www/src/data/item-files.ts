@@ -8,13 +8,12 @@ export { CsvItemWriter, type CsvPage } from '../../../pkg-config/src/base/format
 export { FileError } from '../../../pkg-config/src/base/formats/file-error.js';
 export { IonItemReader, isIon } from '../../../pkg-config/src/base/formats/ion-items.js';
 export { isMap, itemOf, plainItem, plainOf } from '../../../pkg-config/src/base/formats/item.js';
-export { differingNames, keyId } from '../../../pkg-config/src/base/formats/item-equality.js';
+export { keyId } from '../../../pkg-config/src/base/formats/item-equality.js';
 export { JsonItemReader } from '../../../pkg-config/src/base/formats/json-items.js';
 export { type FilePlace, KeyIndex } from '../../../pkg-config/src/base/formats/key-index.js';
 export type { DecimalSeparator } from '../../../pkg-config/src/base/formats/numbers.js';
 export { isJson } from '../../../pkg-config/src/base/formats/read-items.js';
 export type { Entry as FileEntry, ItemReader, TableKeys } from '../../../pkg-config/src/base/formats/reader.js';
-export { storedAttributes } from '../../../pkg-config/src/base/formats/stored-attributes.js';
 export { detectBinaryFormat, detectEncoding, HEAD_BYTES, TextReader } from '../../../pkg-config/src/base/formats/text.js';
 export { visible } from '../../../pkg-config/src/base/formats/visible.js';
 export { JsonItemWriter } from '../../../pkg-config/src/base/formats/write-items.js';

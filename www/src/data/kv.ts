@@ -1,14 +1,15 @@
 // The items of a key-value store: what a person's edit becomes, and how an item is shown. See "Key-value items" in docs/reference/formats.md.
 import { base64, decodeBase64 } from '../../../pkg-config/src/base/bytes.js';
-import { entryOf, expiryAttributes, groupOf, itemKey, newVersion, valueAttribute } from '../../../pkg-config/src/kv/items.js';
+import { entryOf, expiryAttributes, groupOf, itemKey, valueAttribute } from '../../../pkg-config/src/kv/items.js';
+import { differences, knownAttributes, withNewVersion } from '../../../pkg-config/src/kv/recognition.js';
 import { kvTable } from '../../../pkg-config/src/kv/table.js';
 import { parse } from '../../../pkg-config/src/kv/tagged-json.js';
 import type { AttributeValue, Item } from '../backend/backend.js';
 import { formatJson, JsonSyntaxError, parseJson, scanJson } from '../backend/json.js';
-import { comparableNumber, type Difference, isSame, isSameItem, withAttribute, withDifferences } from './changes.js';
+import { comparableNumber, type Difference, isSame, withAttribute, withDifferences } from './changes.js';
 import { isNumber } from './order.js';
 import { cellText, itemOf, visible } from './plain-json.js';
-import { definedType, keyOf, type TableDescription } from './table.js';
+import { definedType, keyNamesOf, keyOf, type TableDescription } from './table.js';
 import { parseTime, TIME_EXAMPLES } from './time.js';
 import { branchesOf, typeOfValue } from './tree.js';
 import { dateAndTime } from './words.js';
@@ -177,13 +178,25 @@ export function storedKey(table: TableDescription, draft: Item): Item {
 
 /** Every write to a store needs a new version, or a conditional write of the application could overwrite it. It validates nothing. */
 export function versioned(table: TableDescription, item: Item): Item {
-  return isKvTable(table) ? { ...item, version: { S: newVersion() } } : item;
+  return withNewVersion(keysOf(table), item) as Item;
 }
 
-/** Whether two items are equal, apart from a store's version. */
-export function isSameContent(table: TableDescription, one: Item, other: Item): boolean {
-  return isKvTable(table) ? isSameItem(without(one, 'version'), without(other, 'version')) : isSameItem(one, other);
+/** The attributes in which two items differ, apart from a store's version. */
+export function differingContent(table: TableDescription, item: Item, stored: Item): string[] {
+  return differences(keysOf(table), item, stored);
 }
+
+export function isSameContent(table: TableDescription, one: Item, other: Item): boolean {
+  return differingContent(table, one, other).length === 0;
+}
+
+/** What a sample of a table's items says about the columns of a file. */
+export function sampledAttributes(table: TableDescription, items: readonly Item[]) {
+  return knownAttributes(keysOf(table), items);
+}
+
+/** The default name alone does not make a table a store. */
+const keysOf = (table: TableDescription) => ({ name: isKvTable(table) ? table.TableName : undefined, keys: keyNamesOf(table) });
 
 /** Applies edits to a newer state of an item. In a store, an edited value replaces one that has moved between `val` and `doc`. */
 export function withEdits(table: TableDescription, now: Item, edits: readonly Difference[]): Item {

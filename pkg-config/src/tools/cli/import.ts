@@ -8,8 +8,8 @@ import { ChecksumError, FileError, type Remedy } from '../../base/formats/file-e
 import { ATTRIBUTE_TYPES, type AttributeType } from '../../base/formats/item.js';
 import { KeyIndex } from '../../base/formats/key-index.js';
 import type { InputFormat, ReadOptions } from '../../base/formats/read-items.js';
-import { storedAttributes } from '../../base/formats/stored-attributes.js';
 import { excerpt, visible } from '../../base/formats/visible.js';
+import { knownAttributes } from '../../kv/recognition.js';
 import { BatchWriter } from './batch-writer.js';
 import { sampleTable } from './existing-items.js';
 import { directoryTopic, encryptionTopic, endpointTopic } from './help-topics.js';
@@ -141,7 +141,7 @@ function flagsFor(remedy: Remedy, column = 'NAME'): string {
 async function importFile(target: Target, file: string, { options, replaces, isOnlyFile, signal }: ImportJob): Promise<void> {
   const { client, table } = target;
   const sample = await sampleTable(client, table, SAMPLE_ITEMS);
-  const known = storedAttributes(sample.items);
+  const known = knownAttributes(target, sample.items);
   const name = file === '-' ? 'stdin' : file;
   const tally = new ImportTally();
   const writer = new BatchWriter(

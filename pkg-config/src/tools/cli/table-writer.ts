@@ -1,8 +1,9 @@
 // Writes one batch of items. Unless it may replace them, it skips those that the table already has, and stops at one that differs.
 import type { Item } from '../../base/formats/item.js';
 import type { TableKeys } from '../../base/formats/reader.js';
+import { differences, isKvItem, withNewVersion } from '../../kv/recognition.js';
 import { backOff, type Client, type Document, ServiceError } from './client.js';
-import { differences, readStored, withNewVersion } from './existing-items.js';
+import { readStored } from './existing-items.js';
 
 export interface WriteEntry {
   readonly item: Item;
@@ -60,13 +61,15 @@ export class TableWriter<Entry extends WriteEntry> {
   /** Takes up to 25 entries with distinct keys. @throws InvalidItemError, ConflictError, after the entries before it are stored */
   async put(batch: readonly Entry[]): Promise<void> {
     const { replaces, wasEmpty } = this.policy;
-    const mayExist = !replaces && (!wasEmpty || batch.some(({ earlier }) => earlier !== undefined));
-    const absent = mayExist ? await this.findAbsent(batch) : batch;
+    // An unchanged item of a key-value store keeps its version, so that the conditional writes of its readers succeed.
+    const skipsEqual = !replaces || batch.some((entry) => !isNative(entry) && isKvItem(this.table, entry.item));
+    const mayExist = !wasEmpty || batch.some(({ earlier }) => earlier !== undefined);
+    const due = skipsEqual && mayExist ? await this.findDue(batch) : batch;
     // A batch cannot have conditions, so it is safe only if nobody else can write.
     const isDone =
-      absent !== undefined &&
-      (absent.length === 0 || (await (replaces || this.client.isExclusive ? this.putAll(absent) : this.insertAll(absent))));
-    if (isDone) return this.observer?.stored(batch, absent);
+      due !== undefined &&
+      (due.length === 0 || (await (replaces || this.client.isExclusive ? this.putAll(due) : this.insertAll(due))));
+    if (isDone) return this.observer?.stored(batch, due);
     // One item fails the whole request. Individual puts identify it.
     for (const entry of batch) {
       const isWritten = await this.putOne(entry);
@@ -74,14 +77,15 @@ export class TableWriter<Entry extends WriteEntry> {
     }
   }
 
-  /** Returns undefined if an entry is invalid, or conflicts with the table. */
-  private async findAbsent(batch: readonly Entry[]): Promise<Entry[] | undefined> {
+  /** The entries that the table does not have as they are. Undefined if one is invalid, or conflicts with the table. */
+  private async findDue(batch: readonly Entry[]): Promise<Entry[] | undefined> {
     const { client, table } = this;
     try {
       const items = batch.map(({ item }) => item);
       const stored = await readStored(client, table, items);
-      const hasConflict = stored.some((old, index) => old !== undefined && differences(table, items[index]!, old).length > 0);
-      return hasConflict ? undefined : batch.filter((_, index) => stored[index] === undefined);
+      const differs = stored.map((old, index) => old !== undefined && differences(table, items[index]!, old).length > 0);
+      if (!this.policy.replaces && differs.includes(true)) return undefined;
+      return batch.filter((_, index) => stored[index] === undefined || differs[index]);
     } catch (error) {
       if (isInvalidRequest(error)) return undefined;
       throw error;
@@ -126,9 +130,7 @@ export class TableWriter<Entry extends WriteEntry> {
     }
   }
 
-  /** An item that may belong to a key-value store needs `itemOf`. */
   private arePlain(entries: readonly Entry[]): boolean {
-    const isNative = ({ plain }: Entry): boolean => plain !== undefined && !('val' in plain || 'doc' in plain);
     return this.client.putPlain !== undefined && entries.every(isNative);
   }
 
@@ -165,6 +167,11 @@ export class TableWriter<Entry extends WriteEntry> {
       await backOff(attempt);
     }
   }
+}
+
+/** An item that may belong to a key-value store needs `itemOf`. */
+function isNative({ plain }: WriteEntry): boolean {
+  return plain !== undefined && !('val' in plain || 'doc' in plain);
 }
 
 function isRejection(error: unknown): error is ServiceError {

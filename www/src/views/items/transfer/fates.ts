@@ -1,7 +1,7 @@
 // What an import will do with each item.
 import type { Document, Item } from '../../../backend/backend.js';
-import { describeConflict, differingNames, keyId } from '../../../data/item-files.js';
-import { isKvTable } from '../../../data/kv.js';
+import { describeConflict, keyId } from '../../../data/item-files.js';
+import { differingContent } from '../../../data/kv.js';
 import { keyNamesOf, keyOf, type TableDescription } from '../../../data/table.js';
 import { call } from '../../../state/requests.js';
 import type { Entry } from './entry.js';
@@ -43,7 +43,7 @@ export async function fatesOf(table: TableDescription, entries: readonly Entry[]
 
 /** Undefined if the items are equal, apart from the version of a key-value store. @param line where the file has `other` */
 export function conflictOf(table: TableDescription, item: Item, other: Item, line?: number): string | undefined {
-  const names = differingNames(item, other).filter((name) => name !== 'version' || !isKvTable(table));
+  const names = differingContent(table, item, other);
   const earlier = line === undefined ? undefined : `line ${line}`;
   return names.length === 0 ? undefined : describeConflict(keyNamesOf(table), item, names, earlier);
 }

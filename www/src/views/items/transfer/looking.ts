@@ -1,5 +1,5 @@
 // What an import would do, before it is done.
-import { storedAttributes } from '../../../data/item-files.js';
+import { sampledAttributes } from '../../../data/kv.js';
 import type { TableDescription } from '../../../data/table.js';
 import { scanPage } from '../../../state/unmetered.js';
 import { differing } from './differing.js';
@@ -24,7 +24,7 @@ export interface Look {
 /** Looks through a file. */
 export async function lookAt(table: TableDescription, file: Blob, choices: Choices, progress: Progress): Promise<Look> {
   const { items } = await scanPage(table, SAMPLE);
-  const survey = await surveyOf(file, table, storedAttributes(items), choices, progress);
+  const survey = await surveyOf(file, table, sampledAttributes(table, items), choices, progress);
   const entries: Entry[] = [];
   for await (const part of entriesOf(file, survey)) {
     entries.push(...part.entries.slice(0, CHECKED - entries.length));
