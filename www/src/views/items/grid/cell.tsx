@@ -8,6 +8,8 @@ import type { Column, Shown } from './columns.js';
 const LONGEST = 300;
 const LONGEST_TITLE = 2_000;
 const LETTER = 7.1;
+/** A cell has one line, and would hide the others. */
+const LINE_END = /\r\n?|\n/g;
 
 interface CellProps {
   readonly id: string;
@@ -24,7 +26,7 @@ interface CellProps {
 export function Cell({ id, column, value, shown, isCurrent, size }: CellProps) {
   const isNumber = shown === undefined && value?.['N'] !== undefined;
   const text = shown?.text ?? cellText(value);
-  const isCut = text.length * LETTER > column.width - 16;
+  const isCut = text.length * LETTER > column.width - 16 || text.search(LINE_END) !== -1;
   return (
     <span
       role={column.key === -1 ? 'gridcell' : 'rowheader'}
@@ -44,7 +46,7 @@ export function Cell({ id, column, value, shown, isCurrent, size }: CellProps) {
       ) : isNumber ? (
         <NumberText text={text} column={column} />
       ) : (
-        text.slice(0, LONGEST)
+        text.slice(0, LONGEST).replace(LINE_END, '↵')
       )}
     </span>
   );
