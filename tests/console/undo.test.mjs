@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { documents, open, press, serve, server, shot } from './support/console.mjs';
 import { Drawer } from './support/drawer.mjs';
-import { ask, grid, rows, said, withTable } from './support/items.mjs';
+import { ask, column, grid, rows, said, simpleTable, withTable } from './support/items.mjs';
 import { asks, first, hold } from './support/late.mjs';
 import { REFUSED } from './support/outage.mjs';
 
@@ -112,6 +112,24 @@ test('an undo stops at a statement and at a changed item, and reaches an older a
   assert.deepEqual(await itemsOf('Letter'), [{ id: 'B', note: 'new', paid: true }]);
 });
 
+test('an undo asks before it writes to a table that was created again', async (t) => {
+  const TableName = 'Reseeded';
+  const page = await withTable(t, TableName, [{ id: 'B', note: 'one\ntwo' }]);
+  await rows(page).getByText('B', { exact: true }).waitFor();
+  assert.deepEqual(await column(page, 'note'), ['one↵two']);
+  await importLines(page, [{ id: 'A' }]);
+  const client = clientOf(server);
+  await client.deleteTable({ TableName });
+  await client.createTable(simpleTable(TableName));
+  await documents.put({ TableName, Item: { id: 'A' } });
+  await press(page, 'Undo');
+  await told(page, /the table has been replaced/);
+  assert.deepEqual(await itemsOf(TableName), [{ id: 'A' }]);
+  await press(page, 'Undo anyway');
+  await told(page, /^Undone: Imported 1 item/);
+  assert.deepEqual(await itemsOf(TableName), []);
+});
+
 test('a running deletion shows its progress, ignores a second press, and is what Ctrl Z undoes', async (t) => {
   const items = Array.from({ length: 30 }, (_, n) => ({ id: `row${n + 10}`, note: 'old' }));
   const page = await withTable(t, 'Row', items);
@@ -201,6 +219,8 @@ test('an index and a table return with their capacity and auto scaling', async (
   await new Drawer(page).undo(/^Restored the index ById Table/);
   assert.deepEqual(await settings(), expected);
 
+  await page.goto(`${server.endpoint}/#/table/${TableName}/items`);
+  await importLines(page, [{ id: 'A' }]);
   await page.goto(`${server.endpoint}/#/table/${TableName}/settings`);
   await press(page, 'Delete table…');
   await page.getByLabel('Create a backup first').check();
@@ -208,6 +228,9 @@ test('an index and a table return with their capacity and auto scaling', async (
   await page.keyboard.press('Enter');
   await new Drawer(page).undo(/^Restored Scaled Table/);
   assert.deepEqual(await settings(), expected);
+  // The table that has returned counts as the same.
+  await undo(page);
+  await told(page, /^Undone: Imported 1 item/);
 });
 
 test('a capacity that a program has changed since is not undone', async (t) => {

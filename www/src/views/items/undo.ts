@@ -7,6 +7,7 @@ import { keyOf, type TableDescription } from '../../data/table.js';
 import { amount, count } from '../../data/words.js';
 import { changes } from '../../state/changes.js';
 import { forEach } from '../../state/each.js';
+import { inSameTable } from '../../state/same-table.js';
 import { type Undo, UndoConflictError } from '../../state/undo-history.js';
 import type { Writer } from '../../state/writer.js';
 import { readItem, swap } from './drawer/writing.js';
@@ -18,10 +19,10 @@ export type ItemWrite =
 /** The undo of one action's writes. `onUndone` is called once all are reverted. */
 export function undoOf(table: TableDescription, writes: readonly ItemWrite[], onUndone?: () => void): Undo {
   const reversal = new Reversal(table, writes);
-  return async (writer) => {
+  return inSameTable(table, async (writer) => {
     await reversal.revertAll(writer);
     onUndone?.();
-  };
+  });
 }
 
 const itemIn = (write: ItemWrite): Item => (write.after === undefined ? write.before : write.after);

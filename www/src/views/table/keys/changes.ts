@@ -4,6 +4,7 @@ import type { Document } from '../../../backend/backend.js';
 import type { TableDescription, VectorIndexDescription } from '../../../data/table.js';
 import type { IndexDraft, KeyType } from '../../../data/table-request.js';
 import { indexOf } from '../../../data/table-request.js';
+import { inSameTable } from '../../../state/same-table.js';
 import { currentTable, readTable } from '../../../state/tables.js';
 import type { Outcome } from '../../../state/undo-history.js';
 import type { Writer } from '../../../state/writer.js';
@@ -97,5 +98,6 @@ function indexNamed<Index extends { readonly IndexName: string }>(indexes: reado
 function deleted(table: TableDescription, index: string, creation: Document, settings: readonly Setting[]): Outcome {
   const name = `the index ${index}`;
   const create = (writer: Writer) => update(writer, table, creation);
-  return { text: `Deleted ${name}`, undo: undoByRecreating({ table: table.TableName, name, create, settings }) };
+  const undo = undoByRecreating({ table: table.TableName, name, create, settings });
+  return { text: `Deleted ${name}`, undo: inSameTable(table, undo) };
 }

@@ -5,6 +5,7 @@ import { createBackup, restore } from '../../../state/backups.js';
 import { backend } from '../../../state/connection.js';
 import { call } from '../../../state/requests.js';
 import { onward } from '../../../state/route.js';
+import { noteReturn } from '../../../state/same-table.js';
 import { currentTable } from '../../../state/tables.js';
 import type { Undo } from '../../../state/undo-history.js';
 import type { Writer } from '../../../state/writer.js';
@@ -13,13 +14,15 @@ import { tagsOf } from './table-tags.js';
 
 /** Backs up a table that is about to be deleted. Returns the undo of that deletion. */
 export async function prepareReturn(writer: Writer, { TableName }: TableDescription, backupName: string): Promise<Undo> {
-  const settings = await settingsOf(await currentTable(TableName, writer.region), writer.region);
+  const table = await currentTable(TableName, writer.region);
+  const settings = await settingsOf(table, writer.region);
   const BackupArn = await createBackup(writer, TableName, backupName);
   const create = (undoer: Writer) => restore(undoer, TableName, { BackupArn });
   const undo = undoByRecreating({ table: TableName, name: TableName, create, settings });
   return async (undoer) => {
     const goOn = onward();
     const notice = await undo(undoer);
+    noteReturn(table, await currentTable(TableName, undoer.region));
     if (undoer.region === backend.value) goOn(['table', TableName, 'items']);
     return notice;
   };
