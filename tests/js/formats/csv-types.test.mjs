@@ -87,6 +87,7 @@ test('a column that could have another type gets a warning', async () => {
     [['QQ', '12E3', '1.10'], "2: x is 'QQ', so the numbers in this column are strings too (types)"],
     [['3,50', '4.5'], "2: x is '3,50', so the numbers in this column are strings too (decimal)"],
     [['4.10', '5.04', '6.06 LTS'], "4: x is '6.06 LTS', so the numbers in this column are strings too (types)"],
+    [['3.9', '3.10', '3.11'], "3: x is '3.10', so the numbers in this column are strings too (types)"],
     [['38', '40', 'n/a', 'XL', '42'], "5: x is 'XL', so the numbers in this column are strings too (types)"],
     [['1', '2', '#ff0000'], "4: x is '#ff0000', so the numbers in this column are strings too (types)"],
     [['1', '2', '+15550100123'], "4: x is '+15550100123', so the numbers in this column are strings too (types)"],
@@ -96,6 +97,15 @@ test('a column that could have another type gets a warning', async () => {
     [['Smith', 'null'], "3: x is 'null', which is a string in a column of strings (nullText)"],
   ])
     assert.deepEqual(await column(cells), { values: strings(cells), warnings: [warning] });
+});
+
+test('prices with trailing zeros are no versions', async () => {
+  for (const cells of [
+    ['3.10', '3.90', '3.11'],
+    ['3.1', '3.9', '4.20'],
+    ['3.9', '3.10', '-1.5'],
+  ])
+    assert.deepEqual(await column(cells), { values: cells.map((N) => ({ N })), warnings: [] });
 });
 
 test('placeholders are omitted, except among strings', async () => {

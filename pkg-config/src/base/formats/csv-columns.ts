@@ -295,7 +295,7 @@ function adoptedType({ storedType, statistics }: Column): Column['type'] | undef
 
 /** The error for the first cell that does not have the type of the table's attribute. Sets and binary values are checked row by row. */
 function findStoredMismatch({ name, type, storedType, statistics }: Column): FileError | undefined {
-  const cell = type === 'N' || type === 'BOOL' || type === 'JSON' ? statistics.mismatches(type).first : undefined;
+  const cell = type === 'N' || type === 'BOOL' || type === 'JSON' ? statistics.mismatches(type, true).first : undefined;
   if (cell === undefined || storedType === undefined) return undefined;
   const reason = `${name} is '${excerpt(cell.text)}', but a ${NOUNS[storedType]} in the table's items`;
   return new FileError(cell.line, reason, 'types', undefined, name);

@@ -27,6 +27,8 @@ const TELEPHONE_NUMBER = /^\s*\+\d{7,}\s*$/;
 const NUMBER_IN_CONTEXT = /[)-]\s*$|^\s*\+(?!.*[.,]\d\d?\s*$)/;
 /** `10,20` may be a list of two integers, unlike `750,00`, `-8,78` and `0,750`. */
 const INTEGER_PAIR = /^(?!0,\d{3})\d+,(?:0|[1-9]\d*)$/;
+/** The major number, and a minor one of one digit or of two that end in a zero. */
+const VERSION = /^(\d{1,2})\.(?:\d|([1-9]0))$/;
 /** Once a column has this many strings, and no other type comes close, its other cells are not examined. */
 const DECISIVE_STRINGS = 1_000;
 
@@ -48,12 +50,32 @@ class Tally {
   }
 }
 
+/** A program writes all amounts with the same decimals, or none with a trailing zero. So `3.10` beside `3.9` is a version, and not 3.1. */
+class Versions {
+  readonly #shortMajors = new Set<string>();
+  readonly #padded = new Map<string, Cell>();
+
+  add(line: number, text: string): void {
+    const [, major, paddedMinor] = VERSION.exec(text) ?? [];
+    if (major === undefined) return;
+    if (paddedMinor === undefined) this.#shortMajors.add(major);
+    else if (!this.#padded.has(major)) this.#padded.set(major, { line, text });
+  }
+
+  /** The first version that would change as a number. */
+  get tally(): Pick<Tally, 'count' | 'first'> {
+    const first = this.#padded.entries().find(([major]) => this.#shortMajors.has(major))?.[1];
+    return { count: first === undefined ? 0 : 1, first };
+  }
+}
+
 export class ColumnStatistics {
   /** The bare cells by their apparent type. */
   private readonly cells = { S: new Tally(), N: new Tally(), BOOL: new Tally(), NULL: new Tally(), JSON: new Tally() };
   private readonly numbersInContext = new Tally();
   /** They are strings, unless negative numbers show that the plus is a sign. */
   private readonly telephoneNumbers = new Tally();
+  private readonly versions = new Versions();
   private hasNegatives = false;
   readonly placeholders = new Tally();
   /** Cells of DynamoDB JSON. They do not determine a column's type. */
@@ -78,6 +100,7 @@ export class ColumnStatistics {
     const { cells } = this;
     if (isPaddedTyped(cell)) this.paddedTyped.add(line, cell);
     if (this.isText && cell !== 'null') return;
+    if (cell.length <= 5) this.versions.add(line, cell);
     // The first branch is a shortcut for the most common cells.
     if (isPlainNumber(cell) && (this.separators.has('.') || !cell.includes('.'))) {
       cells.N.add(line, cell);
@@ -146,11 +169,14 @@ export class ColumnStatistics {
     return this.cells.NULL.first;
   }
 
-  /** The bare cells that are neither of this type nor nulls or placeholders, with the first of them. */
-  mismatches(type: InferredType): { count: number; first: Cell | undefined } {
-    const tallies = Object.entries(this.cells).flatMap(([name, tally]) => (name === type || name === 'NULL' ? [] : [tally]));
+  /** The bare cells that are neither of this type nor nulls or placeholders, with the first of them. Among known numbers, none is a version. */
+  mismatches(type: InferredType, isKnown = false): { count: number; first: Cell | undefined } {
+    const tallies: Pick<Tally, 'count' | 'first'>[] = Object.entries(this.cells).flatMap(([name, tally]) =>
+      name === type || name === 'NULL' ? [] : [tally],
+    );
     if (type !== 'N') tallies.push(this.numbersInContext);
     if (type !== 'N' || !this.hasNegatives) tallies.push(this.telephoneNumbers);
+    if (type === 'N' && !isKnown && !this.hasNegatives) tallies.push(this.versions.tally);
     const [first] = tallies.flatMap((tally) => tally.first ?? []).sort((one, other) => one.line - other.line);
     return { count: tallies.reduce((sum, { count }) => sum + count, 0), first };
   }
