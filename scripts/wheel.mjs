@@ -21,6 +21,7 @@ const serverFiles = () => [
   ...readdirSync(join(pkg, 'dist'))
     .filter((name) => /\.(js|wasm)$/.test(name))
     .map((name) => `dist/${name}`),
+  ...readdirSync(join(pkg, 'dist', 'chunks')).map((name) => `dist/chunks/${name}`),
 ];
 
 /** Builds the wheel from the built package, unless it is up to date. Returns its path. */
