@@ -110,7 +110,7 @@ describe('the end of memory', () => {
   });
 
   test('a request that nobody could answer is refused, and the next one is not', async () => {
-    const huge = 'z'.repeat(90_000_000);
+    const huge = 'z'.repeat(270_000_000);
     await assert.rejects(doc.put({ TableName, Item: { id: 1, text: huge } }), { name: 'RequestEntityTooLargeException' });
     assert.equal((await doc.get({ TableName, Key: { id: 1 } })).Item.text, LARGE);
   });
