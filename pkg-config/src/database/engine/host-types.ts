@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 // The plain objects that cross the boundary of the wasm module. Its generated declarations import this file: see src/js/mod.rs.
 
 export type { Routing } from '../../base/types/routing.js';
