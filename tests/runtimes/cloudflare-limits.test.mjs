@@ -82,6 +82,6 @@ test('shards that can call each other only from the alarm split, serve and are d
   await call('setAlarm', 0);
   const log = [];
   while (log.push(...(await call('takeLog'))) === 0) await sleep(100);
-  await call('destroy');
+  await call('destroy', {});
   assert.deepEqual([log, await call('takeLog')], [[150], []]);
 });

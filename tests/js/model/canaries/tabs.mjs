@@ -140,7 +140,7 @@ export default {
   },
   'a follower without IndexedDB does not offer to lead': {
     file: TAB,
-    find: 'IndexedDbStorage.isDeleted(this.#database, instance, this.#timeoutMs)',
+    find: 'this.#site.direct?.isDeleted(instance)',
     replace: '(CANARY ? false : $&)',
     ...HANDOVERS,
   },
