@@ -35,7 +35,7 @@ export default class Shared extends SharedDeployment {
     'onlyBulkWrites',
   ];
   /** In 305197, a background step is due while a write's checkpoint runs. */
-  static budgetSeeds = scaled([2, 4, 5, 9, 305197], 16);
+  static budgetSeeds = scaled([2, 4, 5, 27, 305197], 16);
   static budgetCoverage = BUDGET_COVERAGE;
 
   #budgets;
