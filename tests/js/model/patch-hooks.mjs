@@ -9,7 +9,8 @@ const isBuilt = (url, checkout) => ['target/js/', 'pkg/'].some((folder) => url.s
 export function installHooks({ own, root, sources }) {
   registerHooks({
     resolve(specifier, context, next) {
-      const resolved = next(specifier, context);
+      // The other build may have a file that this one lacks.
+      const resolved = next(isBuilt(specifier, own) ? root + specifier.slice(own.length) : specifier, context);
       return root === own || !isBuilt(resolved.url, own)
         ? resolved
         : { ...resolved, url: root + resolved.url.slice(own.length) };

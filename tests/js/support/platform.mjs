@@ -9,6 +9,15 @@ export async function preloadPlatform(importModule = load) {
 
 /** Opens directories with followers by `open(openWithFollowers, settings, seed)`, which can pass a simulated process. */
 export async function simulateFollowers(open) {
+  // The `gradual` suite also measures 0.8.0, which has no platform.
+  const { provideFollowers } = await load('api/lazy-modules.js').catch(() => ({}));
+  if (provideFollowers) {
+    const old = await load('api/followers.js');
+    const withSteps = (steps) => (settings, seed, process) => old.openWithFollowers(settings, seed, steps, process);
+    return provideFollowers(async () => ({
+      openWithFollowers: (settings, seed, steps) => open(withSteps(steps), settings, seed),
+    }));
+  }
   const { followers, openWithFollowers } = await load('deployments/followers.js');
   followers.open = (settings, seed) => open(openWithFollowers, settings, seed);
 }
