@@ -48,9 +48,9 @@ const PAGES = {
   '/served.js': script(`import { Snowglobe } from '/dist/entries/browser.js';
     Snowglobe.serve(Snowglobe.open({ storage: 'opfs', clock: Date.now }), globalThis);`),
   '/steps.js': script(readFileSync(new URL('../support/full-storage.mjs', import.meta.url))),
-  // The bundle exports the class under a generated name.
-  '/internals.js': script(`import * as chunk from '/dist/chunks/${indexedDbChunk}';
-    export const IndexedDbStorage = Object.values(chunk).find((value) => value?.name === 'IndexedDbStorage');
+  // The bundle does not export the class.
+  [`/dist/chunks/${indexedDbChunk}`]: script(`${readFileSync(join(chunks, indexedDbChunk))}\nexport { IndexedDbStorage };`),
+  '/internals.js': script(`export { IndexedDbStorage } from '/dist/chunks/${indexedDbChunk}';
     export ${block}`),
 };
 

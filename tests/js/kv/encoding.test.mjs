@@ -56,7 +56,11 @@ function outcome(convert, input) {
   try {
     return convert(input);
   } catch (error) {
-    return new Error(String(error).replace('400,000', '4,000,000'));
+    return new Error(
+      String(error)
+        .replace('400,000', '4,000,000')
+        .replace(/(?<=000 bytes)\. Split it.*/, ''),
+    );
   }
 }
 
