@@ -8,7 +8,7 @@ export const PAGES = [
   {
     file: 'api/kv.md',
     title: 'Key-value API',
-    sources: /\/kv\b/,
+    sources: /(?:^|\/)kv\b/,
     first: ['openKv', 'Kv', 'KvTransaction'],
   },
   {
