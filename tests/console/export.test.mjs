@@ -102,7 +102,7 @@ const written = (format) => {
 for (const format of ['json', 'lines', 'typed', 'csv']) {
   test(`what is exported as ${format} comes back the same`, async () => {
     const file = new Blob([written(format)]);
-    const survey = await surveyOf(file, table, ['id', 'at']);
+    const survey = await surveyOf(file, table, new Map());
     assert.equal(survey.doubt, undefined);
     const entries = [];
     for await (const part of entriesOf(file, survey)) entries.push(...part.entries);
