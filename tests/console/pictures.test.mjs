@@ -52,8 +52,9 @@ const VIEWS = {
   health: ['/health', (page) => page.getByRole('heading', { name: 'Critical' })],
   metrics: ['/metrics?scope=Order&minutes=60', (page) => page.locator('.hottest li').first()],
   items: ['/table/Movie/items?q=genre = Drama imdbRating >= 8', (page) => page.getByText('23 items')],
-  item: [`/table/Movie/items?item=${film}`, (page) => page.getByText('No changes')],
   keys: ['/table/Movie/keys', (page) => page.getByText('Not shown:')],
+  // After another view, because only a new grid scrolls to the open item.
+  item: [`/table/Movie/items?item=${film}`, (page) => page.getByText('No changes')],
   stream: ['/table/Order/stream', (page) => page.locator('.records > li').first()],
   expiry: ['/table/Session/expiry', (page) => page.getByText('Scanned all 40 items')],
   backups: ['/table/Movie/backups', (page) => page.getByText('No backups')],
