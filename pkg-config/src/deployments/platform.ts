@@ -1,4 +1,4 @@
-// What the entry of this host offers. Servers import each part on first use, which keeps their start-up short. Browsers and Workers import
+// The deployments and features of this host's entry. Servers import each part on first use, which keeps their start-up short. Browsers and Workers import
 // all parts statically: a service worker has no `import()`, and a failed or terminated one cannot be retried.
 //
 // A part that uses the platform itself is described by an interface here, because its own type would close an import cycle.

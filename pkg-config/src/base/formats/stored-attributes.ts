@@ -1,4 +1,4 @@
-// What a sample of a table's items says about the columns of a file.
+// Derives the types of a file's columns from a sample of the table's items.
 import { type AttributeType, type Item, typeDescriptor } from './item.js';
 
 /** The names of the attributes, each with its type if it has only one. Nulls have no type. */

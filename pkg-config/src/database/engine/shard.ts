@@ -1,4 +1,4 @@
-// What the engine of a shard returns: see src/js/shard.rs.
+// The result types of a shard's engine: see src/js/shard.rs.
 import type { Route } from '../../base/types/routing.js';
 
 export interface ShardMessage {

@@ -1,4 +1,4 @@
-// What an opening needs to know of a built-in storage, beyond the contract of an adapter. So no deployment has to name a storage's class.
+// The properties of a built-in storage that an opening needs, beyond the contract of an adapter. So no deployment has to name a storage's class.
 
 import type { Settings } from '../options/options.js';
 import type { CipherSession } from '../storage/encryption/encrypted-storage.js';

@@ -1,4 +1,4 @@
-// What a bulk put has skipped. Its description counts a malformed line as one failure: only its manifest shows that the object ended there.
+// Finds the objects that a bulk put has cut short. Its description counts a malformed line as one failure: only its manifest shows that the object ended there.
 import type { Backend, Document } from '../../backend/backend.js';
 import { visible } from '../../data/plain-json.js';
 import { amount } from '../../data/words.js';
