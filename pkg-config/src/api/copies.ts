@@ -120,7 +120,7 @@ export async function inheritPauses(origin: Backend, fork: Session): Promise<voi
 export async function forkOf(session: Session): Promise<Copy> {
   const clock = session.clock.fork();
   return {
-    local: await session.holdStorage(async () => pinned(session, await storedCopy(session, forkEngine))),
+    local: await session.loads.holdStorage(async () => pinned(session, await storedCopy(session, forkEngine))),
     clock,
   };
 }
@@ -153,7 +153,10 @@ export async function pastOf(session: Session, ms: number, isPermanent: boolean,
   }
   const clock = session.clock.fork();
   const isLazy = isPermanent && session.isOpen && session.loader !== undefined;
-  return { local: isLazy ? pinnedAtClose(session, engine) : await session.holdStorage(() => pinned(session, engine)), clock };
+  return {
+    local: isLazy ? pinnedAtClose(session, engine) : await session.loads.holdStorage(() => pinned(session, engine)),
+    clock,
+  };
 }
 
 /** A snapshot whose chunks are read on demand. */

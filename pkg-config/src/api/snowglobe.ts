@@ -45,6 +45,7 @@ import {
 } from '../database/engine/maintenance.js';
 import { schemaVersion } from '../database/engine/schema-version.js';
 import type { Session } from '../database/engine/session.js';
+import { advanceTo } from '../database/engine/session-time.js';
 import { type Around, worldOf } from '../database/engine/test-hook.js';
 import { inUpgradeError } from '../database/engine/upgrade-errors.js';
 import { checkedKey, type DatabaseOptions, hasSchema, type SchemaOptions, type Settings } from '../database/options/options.js';
@@ -566,7 +567,7 @@ export class Snowglobe {
     if (isView) restored.session.use((engine) => engine.allowSweeps(false, []));
     else await inheritPauses(this.backend, restored.session);
     // A virtual clock with a start time restarts there.
-    if (isVirtual(settings.clock)) restored.session.advanceTo(now);
+    if (isVirtual(settings.clock)) advanceTo(restored.session, now);
     return restored;
   }
 

@@ -4,7 +4,7 @@
 import { withCause } from '../../base/cause.js';
 import type { Clock } from '../../base/clock.js';
 import { Decoder } from '../../base/codec/decoder.js';
-import { BUFFER_BYTES_KEPT, responseWindow } from '../../base/codec/host-buffers.js';
+import { BUFFER_BYTES_KEPT } from '../../base/codec/host-buffers.js';
 import { MemoryWindow } from '../../base/codec/memory.js';
 import { failed } from '../../base/deferred.js';
 import { isCore } from '../../base/edition.js';
@@ -28,14 +28,17 @@ import {
   type Subscriber,
 } from './backend.js';
 import type { ControlName } from './control.js';
-import { type Engine, type EngineModule, Flag, type ReadRound, Register, Status } from './engine.js';
+import { type Engine, type EngineModule, Flag, Register, Status } from './engine.js';
 import { type Loader, loaders } from './loader.js';
 import { Pending } from './pending.js';
-import { type CallGate, type ReplicaOwner, type Resume, SYNC_STATUS } from './replica-hooks.js';
+import { type CallGate, type ReplicaOwner, SYNC_STATUS } from './replica-hooks.js';
 import { Responder } from './responder.js';
 import { updateSweeps } from './schema-version.js';
+import { decodeRequest, holdAtGate } from './session-gate.js';
+import { SessionLoads } from './session-loads.js';
 import type { ResponseKind, SessionPersistence } from './session-persistence.js';
 import { SessionTenant } from './session-tenant.js';
+import { SessionTime } from './session-time.js';
 import { SessionTimer } from './session-timer.js';
 import { SliceQueue } from './slice-queue.js';
 import { Subscribers } from './subscribers.js';
@@ -45,9 +48,6 @@ import { SupersededError } from './superseded-error.js';
 const PRESSURE_BYTES_KEPT = 16 * 1024;
 /** Larger ones are freed in any case, because nothing relieves a database in memory. */
 const IDLE_BYTES_KEPT = 4 * 1024 * 1024;
-
-/** A longer gap between two engine calls on the host's clock is a pause: see docs/internals/storage.md. */
-const PAUSE_MS = 1_000;
 
 interface Waiter {
   readonly order: number;
@@ -88,21 +88,13 @@ function instanceOf({ memory, operations, termination }: EngineModule) {
   return instances.get(memory)!;
 }
 
-/** Undefined for bytes that are no request, which the engine rejects. */
-function decodeRequest(bytes: Uint8Array): unknown {
-  try {
-    return bytes.length > 0 && new Decoder(responseWindow(bytes), 'json').decodeTree(0);
-  } catch {
-    return undefined;
-  }
-}
-
 /** @internal */
 export class Session extends Backend implements EncodedResponse {
   declare rejection: Error | undefined;
   private readonly registers: number;
   private readonly responder: Responder;
   private readonly timer = new SessionTimer(this);
+  private readonly engineTime = new SessionTime(this);
   /** Set if the database is stored. */
   readonly tenant: SessionTenant | undefined;
   private readonly errorDecoder: Decoder;
@@ -111,11 +103,6 @@ export class Session extends Backend implements EncodedResponse {
   /** The orders of the aborted requests that the engine has not completed, by ticket. */
   private readonly abortedOrders = new Map<number, number>();
   private onIdle: (() => void) | undefined;
-  /** The offset from the callers' clock that the engine knows. */
-  private aheadSeconds = 0;
-  private leadMs = 0;
-  /** The time of the last engine call. */
-  private calledAt = 0;
   /** The storage's fault when it last settled. */
   private fault: string | undefined;
   private jobs = 0;
@@ -124,22 +111,19 @@ export class Session extends Backend implements EncodedResponse {
   private events = 0;
   /** Set if the engine has stored rows. */
   readonly loader: Loader | undefined;
-  private defersLoads = false;
-  private rounds = 0;
+  readonly loads = new SessionLoads(this, () => this.onIdle?.());
   /** Whether a write waits for the storage's budgets. */
   private isHolding = false;
-  /** Resolved when no job is waiting for blocks. */
-  private readonly jobWaiters: (() => void)[] = [];
   /** Requests are numbered in the order in which they reach the engine. */
   lastOrder = 0;
-  private held: Promise<void> | undefined;
   /** Runs at `close()`, while the storage is still readable. It must not reject. */
   beforeClose: (() => Promise<void>) | undefined;
   /** Set in browsers, or by `holdCalls`. On any other clock than the real one, the order of events must not depend on elapsed time. */
   queue: SliceQueue | undefined;
   /** Set by `openReplica()`. */
   replica: ReplicaOwner | undefined;
-  private gate: CallGate | undefined;
+  /** See {@link setGate}. */
+  gate: CallGate | undefined;
   /** Created by the first live query. */
   subscribers: Subscribers | undefined;
   /** Called when exports or imports wait for the host. */
@@ -347,15 +331,8 @@ export class Session extends Backend implements EncodedResponse {
   ): Result | Pending<Result> {
     if (this.queue?.isBlocked) return this.queue.add((this.execute<Result>).bind(this, request, reader, startedAt, onStart));
     const held =
-      this.gate &&
-      !this.isCached(request) &&
-      this.hold(request, (this.executeNow<Result>).bind(this, request, reader, startedAt, onStart));
+      this.gate && holdAtGate(this, request, (this.executeNow<Result>).bind(this, request, reader, startedAt, onStart));
     return held || this.executeNow(request, reader, startedAt, onStart);
-  }
-
-  /** The gate must not reject the retry of a write that an earlier owner has executed. */
-  private isCached({ id }: EncodedRequest): boolean {
-    return id?.isRetry === true && this.useStored((engine) => engine.keptAnswer(id.client, id.number)) !== undefined;
   }
 
   private executeNow<Result>(
@@ -423,7 +400,7 @@ export class Session extends Backend implements EncodedResponse {
 
   /** Executes the request in the request area, and returns a {@link Status}. */
   private run(operation: number, length: number, releasesArea = false): number {
-    const now = this.now();
+    const now = this.engineTime.now();
     const callersNow = operation === EXCHANGE ? this.clock.callersNow() : 0;
     try {
       const status =
@@ -456,7 +433,7 @@ export class Session extends Backend implements EncodedResponse {
       if (this.persistence !== undefined) this.abortedOrders.set(ticket, order);
       const cancel = () => this.resume(() => this.engine.cancel(ticket));
       // A listener may abort a request within a tick.
-      if (this.isLoading || this.isHolding) hostMicrotask(this.defersLoads ? () => this.withoutLoads(cancel) : cancel);
+      if (this.isLoading || this.isHolding) this.loads.runLater(cancel);
       if (this.waiting.size === 0) this.onIdle?.();
     };
     this.timer.schedule();
@@ -466,7 +443,7 @@ export class Session extends Backend implements EncodedResponse {
   /** Puts the item of one line of a bulk operation. Returns its error, or a promise of that. */
   putLine(id: string, line: Uint8Array): DynamoDBServiceException | undefined | Promise<unknown> {
     this.check();
-    const now = this.now();
+    const now = this.engineTime.now();
     try {
       this.engine.putLine(id, line, now);
       this.afterCall();
@@ -507,7 +484,7 @@ export class Session extends Backend implements EncodedResponse {
     // Only the methods of `database` are asynchronous.
     if (!name.startsWith('database.')) this.runQueue();
     else if (this.queue?.isBlocked) return this.queue.add(() => this.control(name, _args, run)).promise() as Result;
-    const held = this.gate && this.hold({ operation: name, bytes: new Uint8Array() }, () => run(this));
+    const held = this.gate && holdAtGate(this, { operation: name, bytes: new Uint8Array() }, () => run(this));
     return held ? (held.promise() as Result) : run(this);
   }
 
@@ -515,24 +492,6 @@ export class Session extends Backend implements EncodedResponse {
   setGate(gate: CallGate | undefined): void {
     this.gate = gate;
     this.subscribers?.applyGate();
-  }
-
-  isGated({ operation, bytes }: EncodedRequest): boolean {
-    return this.gate?.covers(operation, () => decodeRequest(bytes)) === true;
-  }
-
-  /** Undefined if the call need not wait at the gate. */
-  private hold<Result>({ operation, bytes }: EncodedRequest, run: () => Result | Pending<Result>): Pending<Result> | undefined {
-    const pending = new Pending<Result>();
-    let isCancelled = false;
-    pending.onCancel = () => (isCancelled = true);
-    const resume: Resume = (error, isRejection) => {
-      if (isCancelled) return;
-      if (this.isSuperseded) pending.reject(new SupersededError(this.rejection!.message, false));
-      else if (error) pending.reject(this.rejection ?? (isRejection ? error : this.unavailable(error)));
-      else pending.adopt(run);
-    };
-    return this.gate!.holds(operation, () => decodeRequest(bytes), resume) ? pending : undefined;
   }
 
   /** Queues new calls until `work` has ended, which must have a deadline. */
@@ -610,7 +569,7 @@ export class Session extends Backend implements EncodedResponse {
 
   /** Whether anything in the engine is waiting for the storage: for blocks, or for its budgets. */
   get isLoading(): boolean {
-    return this.rounds > 0 || (this.isHolding && this.waiting.size > 0);
+    return this.loads.rounds > 0 || (this.isHolding && this.waiting.size > 0);
   }
 
   /** The number of requests that wait in the engine, plus the jobs of {@link track}. */
@@ -708,68 +667,23 @@ export class Session extends Backend implements EncodedResponse {
       : run();
   }
 
-  /** Resolves once no backfill or TTL sweep is waiting for blocks; undefined if none is. */
-  whenJobsLoaded(): Promise<void> | undefined {
-    if (!this.isLoading || !this.use((engine) => engine.isJobLoading())) return undefined;
-    return new Promise((resolve) => this.jobWaiters.push(resolve));
-  }
-
   /** Repeats a call of the engine for as long as it returns undefined because it needs blocks. */
   async useLoaded<Result>(use: (engine: Engine) => Result | undefined, isJob = true): Promise<Result> {
     return this.loader === undefined ? this.use(use)! : this.loader.until(() => this.use(use), isJob);
   }
 
-  /** Runs a job that reads the storage. `close()` waits for it. */
-  holdStorage<Result>(job: () => Promise<Result>): Promise<Result> {
-    const result = job();
-    if (this.loader !== undefined) this.held = Promise.allSettled([this.held, result]).then(() => {});
-    return result;
-  }
-
-  /** Leaves the rounds that `call` causes to a later call of {@link loadBlocks}. */
-  withoutLoads<Result>(call: () => Result): Result {
-    const { defersLoads } = this;
-    this.defersLoads = true;
-    try {
-      return call();
-    } finally {
-      this.defersLoads = defersLoads;
-    }
-  }
-
-  /** Starts the rounds that the engine has requested, if any. */
-  loadBlocks(): void {
-    if ((this.register(Register.Timed) & Flag.NeedsBlocks) === 0 || this.loader === undefined || this.defersLoads) return;
-    for (let round = this.engine.nextRound(); round !== undefined; round = this.engine.nextRound()) this.load(round);
-  }
-
-  private load(round: ReadRound): void {
-    this.rounds += 1;
-    const retry = (): void => {
-      this.rounds -= 1;
-      this.resume(() => this.engine.resumeReads(round));
-      this.onIdle?.();
-    };
-    const fail = (error: unknown): void => {
-      this.rounds -= 1;
-      if (isTrap(error)) this.fail(error);
-      this.onIdle?.();
-    };
-    void this.loader!.load(round, { retry, fail });
-  }
-
   /** Makes a call that may unblock queued requests, and completes those. */
-  private resume(unblock: () => unknown): void {
+  resume(unblock: () => unknown): void {
     const isStopped = (): boolean =>
       this.hasFailed || this.isSuperseded || (this.rejection !== undefined && this.waiting.size === 0);
     if (this.queue !== undefined && this.waiting.size > 1) endPause();
     try {
       // The host may have paused while the work was waiting for the storage.
-      if (this.clock.isHost && !isStopped()) this.now();
+      if (this.clock.isHost && !isStopped()) this.engineTime.now();
       let isPaused = !isStopped() && unblock() !== false;
       while (isPaused && !isStopped()) {
         isPaused = this.engine.runQueued();
-        if (this.jobWaiters.length > 0 && !this.engine.isJobLoading()) this.wakeJobWaiters();
+        this.loads.wakeJobsIfLoaded();
         this.tickInBackground();
       }
     } catch (error) {
@@ -777,34 +691,12 @@ export class Session extends Backend implements EncodedResponse {
     }
   }
 
-  private wakeJobWaiters(): void {
-    for (const wake of this.jobWaiters.splice(0)) wake();
-  }
-
-  /** The time for the next engine call. It is read outside the handler for traps: an error of a clock function is no engine failure. */
-  private now(): number {
-    const now = this.clock.now();
-    const { aheadSeconds, callersUntilSeconds, leadMs } = this.clock;
-    if (leadMs !== this.leadMs) {
-      if (leadMs > this.leadMs) this.persistence?.shipper?.noteClockStep(this.engine.date(), now - leadMs);
-      this.engine.setLead(now, leadMs);
-      this.leadMs = leadMs;
-    }
-    if (now - this.calledAt > PAUSE_MS && this.clock.isHost) this.engine.endPause(now);
-    this.calledAt = now;
-    if (aheadSeconds !== this.aheadSeconds) {
-      this.engine.setCallersClock(callersUntilSeconds, aheadSeconds);
-      this.aheadSeconds = aheadSeconds;
-    }
-    return now;
-  }
-
   private afterCall(): void {
     const timed = this.register(Register.Timed);
     if ((timed & ~Flag.MemoryPressure) !== 0) {
       this.attendStorage(timed);
       this.timer.schedule();
-      this.loadBlocks();
+      this.loads.start();
       if ((timed & Flag.Transfer) !== 0) this.onTransfer?.();
     }
     this.persistence?.touch((timed & Flag.NeedsCheckpoint) !== 0);
@@ -837,23 +729,6 @@ export class Session extends Backend implements EncodedResponse {
     return this.timer.sleepUntil(until);
   }
 
-  /** Advances a virtual clock to `time`. It stops at each event on the way, so that the event happens at its own time. */
-  advanceTo(time: number): void {
-    for (;;) {
-      const deadline = this.use((engine) => engine.nextDeadline());
-      // Also true for NaN, which means that no event is scheduled.
-      if (!(deadline <= time)) break;
-      const before = this.clock.now();
-      this.clock.advanceTo(deadline);
-      this.tick();
-      this.check();
-      // An event that stays due must not stop the clock.
-      if (this.engine.nextDeadline() <= deadline && before === this.clock.now()) break;
-    }
-    this.clock.advanceTo(time);
-    this.tick();
-  }
-
   /** A tick without a caller: an error of the clock function goes to the requests that wait. */
   tickInBackground(): void {
     try {
@@ -866,12 +741,12 @@ export class Session extends Backend implements EncodedResponse {
   tick(): void {
     if (this.rejection !== undefined && this.waiting.size === 0) return;
     this.timer.beginTick();
-    const now = this.now();
+    const now = this.engineTime.now();
     try {
       this.engine.step(now);
       while (this.engine.nextCompletion() !== 0) this.complete();
       this.attendStorage(this.register(Register.Timed));
-      this.loadBlocks();
+      this.loads.start();
       this.persistence?.touch((this.register(Register.Timed) & Flag.NeedsCheckpoint) !== 0);
       const tickWaiters = this.timer.takeTickWaiters();
       this.timer.wakeSleepers(now);
@@ -943,7 +818,7 @@ export class Session extends Backend implements EncodedResponse {
     this.waiting.clear();
     for (const waiter of waiters) waiter.fail(reason);
     for (const resolve of this.timer.takeTickWaiters()) resolve();
-    this.wakeJobWaiters();
+    this.loads.wakeJobs();
     this.timer.wakeSleepers(Number.POSITIVE_INFINITY);
     this.onIdle?.();
   }
@@ -951,7 +826,7 @@ export class Session extends Backend implements EncodedResponse {
   /** Ends the session, and leaves its engine to another one, which could not complete the rounds that this one has taken. */
   async handOver(): Promise<void> {
     while (this.isLoading && this.rejection === undefined) {
-      this.defersLoads = this.waiting.size === 0;
+      this.loads.isDeferred = this.waiting.size === 0;
       await new Promise<void>((resolve) => (this.onIdle = resolve));
     }
     await this.drain(false);
@@ -965,9 +840,9 @@ export class Session extends Backend implements EncodedResponse {
     this.replica?.stop(this.rejection);
     this.subscribers?.closeAll(this.rejection);
     this.timer.wakeSleepers(Number.POSITIVE_INFINITY);
-    this.wakeJobWaiters();
+    this.loads.wakeJobs();
     // Blocks load without the clock, so the requests that wait for them can complete in any case.
-    while (this.waiting.size > 0 && (mayWait || this.rounds > 0 || (this.isHolding && !this.isMidWrite))) {
+    while (this.waiting.size > 0 && (mayWait || this.loads.rounds > 0 || (this.isHolding && !this.isMidWrite))) {
       await new Promise<void>((resolve) => {
         this.onIdle = resolve;
       });
@@ -979,7 +854,7 @@ export class Session extends Backend implements EncodedResponse {
   async close(): Promise<void> {
     // After a trap, this only waits until the storage is closed.
     try {
-      if (this.held !== undefined) await this.held;
+      if (this.loads.held !== undefined) await this.loads.held;
       if (this.beforeClose !== undefined) await this.beforeClose();
       const released = this.responder.whenReleased();
       if (released !== undefined) await released;

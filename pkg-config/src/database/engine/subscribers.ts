@@ -11,6 +11,7 @@ import type { EncodedRequest, Subscriber } from './backend.js';
 import { type LargeUpdate, Status } from './engine.js';
 import { addHint } from './hints.js';
 import type { Session } from './session.js';
+import { isGated } from './session-gate.js';
 
 /** A live query has no page limit. In a browser, a larger update is encoded, posted and decoded in parts, which wait for time slices. */
 const WHOLE_UPDATE_BYTES_MAX = 1024 * 1024;
@@ -61,7 +62,7 @@ export class Subscribers {
       operation,
       request: session.persistence === undefined || session.isStorageFailing ? undefined : request,
       original,
-      isPaused: session.isGated(original),
+      isPaused: isGated(session.gate, original),
       id: undefined,
       queue: { delivered: undefined },
       backlog: 0,
@@ -92,7 +93,7 @@ export class Subscribers {
   applyGate(): void {
     for (const query of [...this.#queries]) {
       const { isPaused, original } = query;
-      query.isPaused = this.#session.isGated(original);
+      query.isPaused = isGated(this.#session.gate, original);
       if (query.isPaused !== isPaused) this.#restart(query, original.bytes);
     }
     this.#deliverSoon();
@@ -192,7 +193,7 @@ export class Subscribers {
     const bytesMax = session.queue && WHOLE_UPDATE_BYTES_MAX;
     while (session.isOpen && session.use((engine) => engine.nextLive(bytesMax)) !== 0) this.#dispatch();
     // A query that is waiting for stored rows continues with the tick after they are loaded.
-    if (session.isOpen) session.loadBlocks();
+    if (session.isOpen) session.loads.start();
   }
 
   /** Delivers or holds the update that the registers describe. */

@@ -81,7 +81,7 @@ export class SweepSlice {
   async #step(): Promise<void> {
     const { session } = this;
     session.tickInBackground();
-    if (session.isOpen) await Promise.race([session.whenJobsLoaded(), this.#timeout.promise]);
+    if (session.isOpen) await Promise.race([session.loads.whenJobsLoaded(), this.#timeout.promise]);
   }
 
   async #pause(ms: number): Promise<void> {

@@ -112,7 +112,7 @@ export class Maintenance implements ContinuousWork {
   }
 
   async #resume(session: Session): Promise<void> {
-    const loading = session.whenJobsLoaded();
+    const loading = session.loads.whenJobsLoaded();
     if (loading !== undefined) await loading;
     // After a load, backfills resume with a delay. The object may be evicted before the next alarm, and would never get past it.
     const [next, now] = [session.use((engine) => engine.nextDeadline()), session.clock.now()];
@@ -131,7 +131,7 @@ export class Maintenance implements ContinuousWork {
     this.#unscheduled(() => session.tick());
     for (let steps = 1; hasMore; steps += 1) {
       const outcome = this.#unscheduled(() => step(session));
-      const loading = session.whenJobsLoaded();
+      const loading = session.loads.whenJobsLoaded();
       if (loading !== undefined) {
         this.#deadline = Math.min(this.#deadline, Date.now() + PAUSE_MS);
         await loading;
