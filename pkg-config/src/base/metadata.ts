@@ -6,6 +6,8 @@ import { isWorkerd } from './workerd.js';
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789';
 const ID_LENGTH = 52;
+// Reused, because each error computes an id, and on workerd each response. A new array or `join()` takes several times as long.
+const codes: number[] = [];
 
 /** The `$metadata` of a response, in the shape of the AWS SDK. */
 export class ResponseMetadata {
@@ -24,9 +26,7 @@ export class ResponseMetadata {
   /** 52 letters and digits, as on AWS, derived from the database's seed and the request's sequence number. */
   get requestId(): string {
     const random = splitmix32((this.#seed ^ Math.imul(this.#sequence, 0x9e37_79b9)) >>> 0);
-    // On workerd, each response computes it. `Array.from()` and `join()` take several times as long.
-    const codes: number[] = [];
-    while (codes.length < ID_LENGTH) codes.push(ALPHABET.charCodeAt(random() % ALPHABET.length));
+    for (let at = 0; at < ID_LENGTH; at += 1) codes[at] = ALPHABET.charCodeAt(random() % ALPHABET.length);
     return String.fromCharCode(...codes);
   }
 

@@ -67,6 +67,7 @@ export class Caller {
     const backend = this.backend;
     if (signal?.aborted) return DynamoRequest.failed(withCaller(new AbortError(signal.reason), this.call));
     if (backend.busy) return this.later(operation, request);
+    let failure: unknown;
     try {
       backend.check();
       if (operation.number === undefined) throw unknownOperation(operation, backend.metadata(400));
@@ -85,11 +86,15 @@ export class Caller {
         | Output
         | Pending<Output>;
       backend.busy = false;
-      return result instanceof Pending ? this.pending(operation, result, signal) : DynamoRequest.done(result);
+      if (!(result instanceof Pending)) return DynamoRequest.done(result);
+      if (!result.error || isSettling()) return this.pending(operation, result, signal);
+      // Each frame below this one would add to the cost of the stack trace.
+      failure = result.error;
     } catch (error) {
       backend.busy = false;
-      return DynamoRequest.failed(withCaller(this.explained(operation, error), this.call));
+      failure = error;
     }
+    return DynamoRequest.failed(withCaller(this.explained(operation, failure), this.call));
   }
 
   read(response: EncodedResponse): unknown {
@@ -176,7 +181,6 @@ export class Caller {
     made.request.cancel = (reason) => pending.cancel(reason);
     // A second handler on the request would hide its caller from the stack.
     const forget = signal && listenForAbort(signal, () => pending.cancel(new AbortError(signal.reason)));
-    const isCallerOnStack = pending.isSettled && !isSettling();
     pending.listen(
       (output) => {
         forget?.();
@@ -185,8 +189,7 @@ export class Caller {
       },
       (error) => {
         forget?.();
-        if (isCallerOnStack) made.reject(withCaller(this.explained(operation, error), this.call));
-        else rejectWithCaller(made, this.explained(operation, error));
+        rejectWithCaller(made, this.explained(operation, error));
       },
     );
     return made.request;

@@ -14,6 +14,8 @@ export class Pending<Result> {
   onCancel: (() => void) | undefined;
   /** Called when it is resolved, rejected or cancelled. */
   onSettled: (() => void) | undefined;
+  /** The reason of a rejection, until the listener has it. */
+  error: unknown;
   #listener: Listener<Result> | undefined;
   #outcome: ((listener: Listener<Result>) => void) | undefined;
 
@@ -36,7 +38,7 @@ export class Pending<Result> {
   }
 
   reject(error: unknown): void {
-    this.#settle((listener) => listener.reject(error));
+    this.#settle((listener) => listener.reject(error), error);
   }
 
   /** Stops waiting. The request may still be executed. */
@@ -67,9 +69,10 @@ export class Pending<Result> {
     else resolve(result);
   }
 
-  #settle(outcome: (listener: Listener<Result>) => void): void {
+  #settle(outcome: (listener: Listener<Result>) => void, error?: unknown): void {
     if (this.#outcome !== undefined) return;
     this.#outcome = outcome;
+    this.error = error;
     this.#deliver();
     this.onSettled?.();
   }
@@ -78,7 +81,7 @@ export class Pending<Result> {
   #deliver(): void {
     const [listener, outcome] = [this.#listener, this.#outcome];
     if (listener === undefined || outcome === undefined) return;
-    this.#listener = undefined;
+    this.#listener = this.error = undefined;
     this.#outcome = delivered;
     outcome(listener);
   }
