@@ -47,12 +47,9 @@ export default class Followers extends Deployment {
   static async load() {
     await Deployment.load();
     await ArchiveModel.load();
-    await simulateFollowers((openWithFollowers, settings, seed) => {
-      const process = hosts.get(settings.storage.directory);
-      // `status()` would ask the real file system for its space.
-      settings.storage = new Deployment.entry.MemoryStorage();
-      return openWithFollowers({ ...settings, storage: { directory: ROOT } }, seed, process);
-    });
+    await simulateFollowers((openWithFollowers, settings, seed) =>
+      openWithFollowers({ ...settings, storage: { directory: ROOT } }, seed, hosts.get(settings.storage.directory)),
+    );
   }
 
   isConcurrent = true;

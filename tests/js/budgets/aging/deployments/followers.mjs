@@ -15,13 +15,11 @@ const HEARTBEAT = /\/(LOCK[\w.]*|entries)$/;
 
 /** Each opening names a path of its own, which stands for its process. Openings of one path in one thread would wait for each other. */
 const processes = new Map();
-const { MemoryStorage } = await load('entries/node.js');
-await simulateFollowers((openWithFollowers, settings, seed) => {
-  const process = processes.get(settings.storage.directory);
-  // `status()` would ask the real file system for its space.
-  settings.storage = new MemoryStorage();
-  return openWithFollowers({ ...settings, storage: { directory: ROOT } }, seed, process);
-});
+// The entry provides the real followers, which this module then replaces.
+await load('entries/node.js');
+await simulateFollowers((openWithFollowers, settings, seed) =>
+  openWithFollowers({ ...settings, storage: { directory: ROOT } }, seed, processes.get(settings.storage.directory)),
+);
 
 const wait = () => host.sleep(0.1);
 
