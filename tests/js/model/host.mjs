@@ -35,6 +35,11 @@ class Host {
       const at = this.#timers.indexOf(timer);
       if (at >= 0) this.#timers.splice(at, 1);
     };
+    AbortSignal.timeout = (ms) => {
+      const controller = new AbortController();
+      void this.sleep(ms).then(() => controller.abort(new DOMException('The operation has timed out', 'TimeoutError')));
+      return controller.signal;
+    };
     Date.now = () => this.now;
     performance.now = () => this.elapsed;
     Math.random = () => this.#random.next();

@@ -11,6 +11,7 @@ import { observe } from './observers.mjs';
 import { CallOrder } from './order/workload.mjs';
 import { checkOverlappingFaults } from './overlapping-faults.mjs';
 import { switches } from './patches.mjs';
+import { watchRealWork } from './real-work.mjs';
 import { tick } from './register.mjs';
 import { Restores } from './restores.mjs';
 import { checkRollbacks } from './rollbacks.mjs';
@@ -206,7 +207,7 @@ async function watch(world) {
   }
 }
 
-/** Sends the package's log to the trace, and takes an unhandled error for a failure of this seed. Returns what undoes that. */
+/** Sends the package's log to the trace, and fails this seed for an unhandled error or for real I/O. Returns what undoes that. */
 export function intercept(world) {
   const { warn, error } = console;
   console.warn = console.error = (...parts) => {
@@ -220,7 +221,9 @@ export function intercept(world) {
   const listeners = events.map((event) => process.listeners(event));
   for (const event of events)
     process.removeAllListeners(event).on(event, (cause) => world.report(`${event}: ${cause?.message}`, cause));
+  const stopWatching = watchRealWork((error) => world.report(error.message, error));
   return () => {
+    stopWatching();
     Object.assign(console, { warn, error });
     for (const [at, event] of events.entries()) {
       process.removeAllListeners(event);
