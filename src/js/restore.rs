@@ -23,6 +23,14 @@ impl Engine {
         })
     }
 
+    /// Whether the whole database is being restored. Every shard knows that, whereas only the root has the job.
+    #[wasm_bindgen(js_name = isRestoring)]
+    pub fn is_restoring(&self) -> bool {
+        let region = &self.database.region;
+        (region.executor.shared_catalog.as_ref())
+            .map_or(region.catalog().is_restoring(), |catalog| catalog.is_restoring())
+    }
+
     /// The names of the tables that a job is filling.
     #[wasm_bindgen(js_name = unfilledTables)]
     pub fn unfilled_tables(&self, job: u32) -> Vec<String> {

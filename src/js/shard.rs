@@ -15,6 +15,7 @@ struct Message<'a> {
     id: u32,
     to: Option<u32>,
     is_begin: bool,
+    ends_slice: bool,
     bytes: &'a serde_bytes::Bytes,
 }
 
@@ -46,6 +47,7 @@ impl Engine {
             id: message.id,
             to: message.to,
             is_begin: message.kind == "Begin",
+            ends_slice: message.ends_slice,
             bytes: serde_bytes::Bytes::new(&message.bytes),
         })?)
     }

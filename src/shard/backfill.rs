@@ -96,7 +96,7 @@ pub async fn run(node: Rc<Node>) {
     loop {
         if node.wait(|| step(&node)).await {
             backoff = Backoff::default();
-            node.flush().await;
+            node.end_slice().await;
             node.sleep(SLICE_PAUSE).await;
         } else {
             backoff.wait(&node).await;

@@ -209,6 +209,8 @@ pub struct Outgoing {
     pub kind: &'static str,
     /// Its bytes.
     pub bytes: Vec<u8>,
+    /// Whether it ends a slice of background work. The host may then delay the reply, because no request waits for it.
+    pub ends_slice: bool,
 }
 
 /// The messages that have no reply yet.
@@ -227,11 +229,17 @@ impl Mailbox {
         }
     }
 
-    fn send(&mut self, to: Option<ShardNumber>, kind: &'static str, bytes: Vec<u8>) -> u32 {
+    fn send(&mut self, to: Option<ShardNumber>, kind: &'static str, bytes: Vec<u8>, ends_slice: bool) -> u32 {
         self.last_id = self.last_id.wrapping_add(1);
         let id = self.last_id;
         self.results.insert(id, None);
-        self.outgoing.push_back(Outgoing { id, to, kind, bytes });
+        self.outgoing.push_back(Outgoing {
+            id,
+            to,
+            kind,
+            bytes,
+            ends_slice,
+        });
         id
     }
 
@@ -282,8 +290,9 @@ impl Node {
                     kind,
                 };
                 let bytes = [encode(&envelope).as_slice(), &body, &encode(&rollback::stamp(self, to))].concat();
+                let ends_slice = kind == Kind::Piece && self.splitter.borrow_mut().take_slice_end();
                 let reply = self
-                    .transmit(Some(to), kind.name(), bytes)
+                    .transmit(Some(to), kind.name(), bytes, ends_slice)
                     .await
                     .ok_or(Fault::Lost(to))?;
                 let Ok((Err(fault), stamp)) = postcard::take_from_bytes::<Reply<()>>(&reply) else {
@@ -308,9 +317,14 @@ impl Node {
         })
     }
 
-    /// Waits until all changes so far are stored. Background work calls it between slices, so that they do not pile up in memory.
+    /// Waits until all changes so far are stored. A long write calls it between slices, so that they do not pile up in memory.
     pub async fn flush(&self) {
-        self.transmit(None, "Flush", Vec::new()).await;
+        self.transmit(None, "Flush", Vec::new(), false).await;
+    }
+
+    /// Like [`Self::flush`], for background work: see [`Outgoing::ends_slice`].
+    pub async fn end_slice(&self) {
+        self.transmit(None, "Flush", Vec::new(), true).await;
     }
 
     fn transmit(
@@ -318,8 +332,9 @@ impl Node {
         to: Option<ShardNumber>,
         kind: &'static str,
         bytes: Vec<u8>,
+        ends_slice: bool,
     ) -> impl Future<Output = Option<Vec<u8>>> {
-        let id = self.mailbox.borrow_mut().send(to, kind, bytes);
+        let id = self.mailbox.borrow_mut().send(to, kind, bytes, ends_slice);
         self.wait(move || self.mailbox.borrow_mut().take_result(id))
     }
 }

@@ -42,6 +42,8 @@ pub struct Unsent {
     rows: BTreeMap<RowId, RowImage>,
     bytes: usize,
     has_overflowed: bool,
+    /// The host may delay only one piece for each slice of the scan. Otherwise the copy might never catch up with the writes.
+    pub(super) has_new_slice: bool,
     tokens: Vec<StoredToken>,
 }
 
@@ -173,10 +175,11 @@ impl Sender<'_> {
                     let (row, item) = (RowId::new(table, row.key()), Some(row.item().clone()));
                     self.unsent(|unsent| unsent.insert(RowImage { row, item }))?;
                 }
+                self.unsent(|unsent| unsent.has_new_slice = true)?;
                 self.catch_up().await?;
             }
         }
-        Ok(())
+        self.unsent(|unsent| unsent.has_new_slice = false)
     }
 
     async fn scan_tokens(&mut self) -> Reply<()> {
@@ -233,6 +236,7 @@ pub async fn hand_over(node: &Rc<Node>, child: Route) -> Reply<u64> {
         rows: BTreeMap::new(),
         bytes: 0,
         has_overflowed: false,
+        has_new_slice: false,
         tokens: Vec::new(),
     };
     node.splitter.borrow_mut().unsent = Some(unsent);

@@ -86,6 +86,11 @@ impl Splitter {
         self.unsent.is_some()
     }
 
+    /// Whether the piece that is being sent is the first since a slice was scanned.
+    pub fn take_slice_end(&mut self) -> bool {
+        (self.unsent.as_mut()).is_some_and(|unsent| std::mem::take(&mut unsent.has_new_slice))
+    }
+
     /// Notes that a row has changed.
     pub fn record(&mut self, row: RowId, after: Option<&Row>) {
         if let Some(unsent) = &mut self.unsent {
@@ -218,7 +223,7 @@ async fn clean_up(node: &Node, cut: u64) {
                 Some(_) | None => backoff.wait(node).await,
             }
             if !range.is_empty() {
-                node.flush().await;
+                node.end_slice().await;
                 node.sleep(SLICE_PAUSE).await;
             }
         }

@@ -10,10 +10,12 @@ import type { ActionOf, Batches, Retained } from '../engine/stored-format.js';
 import type { Opened } from '../owner/fencing.js';
 import { LOG_BYTES, type Primary } from './primary.js';
 import { initialState, type PendingBase, type ShippingState, writeState } from './shipping-state.js';
+import { OPEN } from './survey.js';
 import type { ArchiveId, Progress } from './types.js';
 
 /** Each may hold a copy of the database. A further one replaces the last, which leaves a gap. */
 const CHAINS_MAX = 8;
+const STALL_MS = 30_000;
 const NONE = Number.POSITIVE_INFINITY;
 
 const RESTART_ADVICE =
@@ -107,6 +109,16 @@ export class Backlog {
   /** The threshold for backpressure on background work. The rest of the limit is for requests, which never wait. */
   get isLong(): boolean {
     return this.bytes > this.bytesMax / 4;
+  }
+
+  /** Whether commits have waited for long without any upload. A hung call fails only much later. */
+  get isStalled(): boolean {
+    return Date.now() - Math.max(this.state.uploadedAt ?? 0, this.state.since ?? 0) > STALL_MS;
+  }
+
+  /** True from the start of the database's restore until its end is uploaded, which withdraws any gap. */
+  get isRestoring(): boolean {
+    return this.state.restoredAt === OPEN || this.primary.isRestoring;
   }
 
   beforeWrite(): void {
@@ -208,8 +220,7 @@ export class Backlog {
     if (reason === undefined || progress === undefined || (chains[0]?.group ?? this.stored) <= progress.group) return;
     if ((gap !== undefined && gap.to === undefined) || this.precedesRestore((state.window?.to ?? NONE) + 1)) return;
     state.gap = { from: state.firstTime ?? state.uploadedAt! };
-    // The end of the restore withdraws it.
-    if (this.primary.isRestoring) return;
+    if (this.isRestoring) return;
     console.error(
       `snowglobe: the archive of the database "${this.primary.label}" has a gap. Commits are missing because ${reason}`,
     );

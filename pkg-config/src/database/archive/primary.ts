@@ -88,7 +88,7 @@ export class Primary {
   }
 
   get isRestoring(): boolean {
-    return this.use(blockingJob) !== undefined;
+    return this.use((engine) => engine.isRestoring() || blockingJob(engine) !== undefined) === true;
   }
 
   /** Changes with the current key, and with the number of previous ones. */

@@ -35,7 +35,6 @@ import { LOG_BYTES, Primary } from './primary.js';
 import { OverlapGuard } from './recent-histories.js';
 import { prune } from './retention.js';
 import { DAY_MS, hasCommits, homeOf, readState, type ShippingState, type Verdict } from './shipping-state.js';
-import { OPEN } from './survey.js';
 import { type Position, ROOT_SHARD, type ShardId } from './types.js';
 import { Uploader } from './uploader.js';
 
@@ -195,7 +194,8 @@ export class Shipper implements LogObserver {
   }
 
   get isBehind(): boolean {
-    return this.#isActive && this.backlog.state.failure === undefined && this.backlog.isLong;
+    const { state, isLong, isStalled } = this.backlog;
+    return this.#isActive && state.failure === undefined && isLong && !isStalled;
   }
 
   get days(): number {
@@ -504,7 +504,7 @@ export class Shipper implements LogObserver {
       ...(error !== undefined && { error }),
       ...(state.conflict !== undefined && { isStopped: true }),
       ...(this.#isUnproven && { isUnproven: true }),
-      ...(state.restoredAt === OPEN && { isRestoring: true }),
+      ...(this.backlog.isRestoring && { isRestoring: true }),
       ...(this.#uploader.isKeyPending && { isKeyPending: true }),
       ...(this.#uploader.hasFoundDamage && { hasFoundDamage: true }),
       ...(state.gap && { gap: state.gap }),

@@ -252,6 +252,8 @@ export class Uploader {
       state.restoredAt = Math.max(state.restoredAt ?? 0, state.gap.to);
       state.gap = undefined;
     }
+    // Only the root shard has an origin.
+    if (state.restoredAt !== OPEN && (state.gap?.to ?? OPEN) <= (state.restoredAt ?? 0)) state.gap = undefined;
     return this.backlog.save();
   }
 }

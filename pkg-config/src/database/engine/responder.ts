@@ -125,8 +125,7 @@ export class Responder {
     const session = this.#session;
     if (session.persistence !== undefined) execution.bytes ??= session.copyRequest(execution.length);
     if (session.isShard) execution.isForwarded = !session.module.isRead(execution.operation);
-    const respond = () => this.respond(session.status, execution, order);
-    return session.whenComplete(respond, execution.isForwarded ?? isWrite, order, execution.length);
+    return session.whenComplete(() => this.respond(session.status, execution, order), execution.isForwarded ?? isWrite, order);
   }
 
   /** Holds a response until the storage has confirmed it. */

@@ -51,8 +51,6 @@ const IDLE_BYTES_KEPT = 4 * 1024 * 1024;
 
 interface Waiter {
   readonly order: number;
-  /** The request's length in bytes, or 0 if it is unknown. */
-  readonly length: number;
   /** Runs while the registers describe the response. */
   complete(): void;
   fail(error: unknown): void;
@@ -415,19 +413,14 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   /** Waits until the engine completes the last request. `read` runs while the registers describe the response. */
-  whenComplete<Result>(
-    read: () => Result | Pending<Result>,
-    mayWrite = true,
-    order = ++this.lastOrder,
-    length = 0,
-  ): Pending<Result> {
+  whenComplete<Result>(read: () => Result | Pending<Result>, mayWrite = true, order = ++this.lastOrder): Pending<Result> {
     const { ticket } = this;
     const pending = new Pending<Result>();
     // The next engine can repeat a read that was waiting for blocks. A tab still has its engine, which knows if a write has not started.
     const hadNoEffect = (): boolean => !mayWrite || (this.queue !== undefined && this.engine.cancel(ticket));
     const fail = (error: unknown): void =>
       pending.reject(error instanceof SupersededError && hadNoEffect() ? new SupersededError(error.message, false) : error);
-    this.waiting.set(ticket, { order, length, complete: () => pending.adopt(read), fail });
+    this.waiting.set(ticket, { order, complete: () => pending.adopt(read), fail });
     pending.onCancel = () => {
       if (!this.waiting.delete(ticket)) return;
       if (this.persistence !== undefined) this.abortedOrders.set(ticket, order);
@@ -550,10 +543,6 @@ export class Session extends Backend implements EncodedResponse {
 
   get hasWaitingRequests(): boolean {
     return this.waiting.size > 0;
-  }
-
-  hasWaitingRequestOver(bytes: number): boolean {
-    return [...this.waiting.values()].some(({ length }) => length > bytes);
   }
 
   /** Whether a request up to this order is still waiting in the engine. */

@@ -7,6 +7,8 @@ export interface ShardMessage {
   readonly to: number | undefined;
   /** Whether it makes an empty object a shard. */
   readonly isBegin: boolean;
+  /** Whether it ends a slice of background work, so that its reply may be delayed. */
+  readonly endsSlice: boolean;
   readonly bytes: Uint8Array;
 }
 

@@ -7,7 +7,7 @@ export interface ShippingStatus {
   readonly isStopped?: true;
   /** Set while nothing shows that the bucket has ever worked for this database. */
   readonly isUnproven?: true;
-  /** Set while the last upload was within the database's restore. Its end withdraws any gap, and ends the restored history. */
+  /** Set from the start of the database's restore until its end is uploaded. That withdraws any gap, and ends the restored history. */
   readonly isRestoring?: true;
   readonly isKeyPending?: true;
   readonly hasFoundDamage?: true;

@@ -12,6 +12,7 @@ import { type ValueTable, valueTableOf } from '../../../../hosts/durable-object/
 import { ROOT } from '../../shard-map.js';
 import { RECOVERY_MS, type SharedAlarm } from '../alarm.js';
 import type { ServiceHost } from '../service.js';
+import { ArchivePace } from './archive-pace.js';
 import { beginOf } from './begin.js';
 import { identityOf } from './engine.js';
 import { encodeJson, NO_BYTES, type Peers } from './peers.js';
@@ -21,18 +22,13 @@ const TIMER_MS_MAX = 2_000;
 /** The minimum time between two logged failures. The engine retries, so an outage causes many. */
 const LOG_MS = 60_000;
 
-/** The wait for the archive between two slices of background work. It is bounded, so that a slow bucket does not stop a split. */
-const UPLOAD_WAIT = { pollMs: 100, polls: 20 };
-/** Smaller pieces of a split never wait, because the parent holds writes while it sends the last ones. */
-const FULL_PIECE_BYTES = 512 * 1024;
-/** A larger request may also be written in slices of 1 MB, counting its index copies. It must not wait for the archive. */
-const SLICED_REQUEST_BYTES = 32 * 1024;
-
 const IDLE: ShardStatus = { hasCompletions: false, deadline: Number.NaN, isBusy: false, isErased: false };
 
 export class Carrier {
   /** Set once the engine has demanded that the storage is deleted. */
   erasure: Promise<void> | undefined;
+  /** Set if the database has an archive. */
+  readonly archivePace: ArchivePace | undefined;
   readonly #peers: Peers;
   readonly #table: ValueTable;
   readonly #alarm: SharedAlarm;
@@ -59,6 +55,7 @@ export class Carrier {
     erase: () => Promise<void>,
   ) {
     this.#peers = peers;
+    this.archivePace = settings.archive && new ArchivePace(session, peers, alarm);
     this.#table = valueTableOf(ctx.storage);
     this.#alarm = alarm;
     this.#settings = settings;
@@ -121,8 +118,6 @@ export class Carrier {
     } catch (error) {
       if (response === undefined || this.erasure === undefined) throw error;
     }
-    if (bytes.length >= FULL_PIECE_BYTES && this.#isArchiveBehind && this.identity?.isActive === false)
-      await this.#awaitUploads();
     await this.erasure;
     return response!;
   }
@@ -233,33 +228,27 @@ export class Carrier {
   }
 
   /** The object's output gate then holds the call until the stored values are durable. */
-  async #send({ to, isBegin, bytes }: ShardMessage): Promise<Uint8Array> {
+  async #send({ to, isBegin, endsSlice, bytes }: ShardMessage): Promise<Uint8Array> {
     const { session, identity } = this;
     // A message shows the current state, which a failing storage does not have.
     const fault = session.storageState()?.fault;
     if (fault !== undefined) throw new Error(fault);
     await session.whenStored('write');
     if (to === undefined) {
-      if (this.#isArchiveBehind && !session.hasWaitingRequestOver(SLICED_REQUEST_BYTES)) await this.#awaitUploads();
+      if (endsSlice) await Promise.all([this.archivePace?.awaitUploads(), this.archivePace?.awaitReceivers(identity)]);
       return NO_BYTES;
     }
-    if (!isBegin) return this.#peers.call(identity!, to, 'peer', bytes);
+    if (!isBegin) {
+      const reply = await this.#peers.call(identity!, to, 'peer', bytes);
+      this.archivePace?.countSent(to, bytes.length);
+      if (endsSlice) await this.archivePace?.awaitReceivers(identity);
+      return reply;
+    }
     const begin = await beginOf(identity!.root, this.#settings, bytes);
     const { archive, archiveHost } = this.#settings;
     const incarnation = archive && (await archiveHost!.identity()).incarnation;
     const layout = this.#table.holds(this.#settings.name) ? 'table' : 'key-value';
     return this.#peers.call(identity!, to, 'begin', encodeJson({ ...begin, incarnation, layout }));
-  }
-
-  get #isArchiveBehind(): boolean {
-    return this.session.persistence?.shipper?.isBehind === true;
-  }
-
-  /** A split or a backfill could otherwise outrun the uploads and leave a gap. */
-  async #awaitUploads(): Promise<void> {
-    let polls = 0;
-    do await this.#alarm.pauses.delay(UPLOAD_WAIT.pollMs);
-    while (++polls < UPLOAD_WAIT.polls && this.#isArchiveBehind);
   }
 
   #logFailure(error: unknown): undefined {

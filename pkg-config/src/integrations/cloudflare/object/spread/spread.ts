@@ -170,6 +170,8 @@ export class Spread implements Maintainer, ContinuousWork {
         return this.#respond(call, () => this.live.grant(bytes));
       case 'maintain':
         return this.#respond(call, () => this.#maintainHere(decodeJson(bytes)));
+      case 'pace':
+        return this.#respond(call, () => this.#carrier?.archivePace?.awaitUploads());
       case 'measure':
         return this.#respond(call, () => this.#storedBytes(call.number));
       default: {
