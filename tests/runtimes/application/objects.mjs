@@ -37,7 +37,8 @@ export async function restart(namespace, name) {
     try {
       return await namespace.getByName(name).run({ operations: [] });
     } catch (error) {
-      if (!/SQLITE_BUSY|internal error|terminated by the test/.test(error)) throw error;
+      // A store's planned reset may still be pending if its caller was terminated.
+      if (!/SQLITE_BUSY|internal error|(terminated|reset) by the test/.test(error)) throw error;
       await scheduler.wait(10);
     }
   }
