@@ -32,7 +32,7 @@ export class History {
   isFork = false;
   /** Whether `restoreIfEmpty` has begun it. */
   isContinuation = false;
-  /** Set if it was past its period before a deletion or a removal stopped its expiry. */
+  /** Set if it was past its period before a deletion, a removal or a copy of its heir stopped its expiry. */
   mayBeErased = false;
   /** The server on which it began. */
   home;

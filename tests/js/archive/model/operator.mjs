@@ -131,6 +131,9 @@ async function startCopy(world, { files, history, states, isStopped }) {
   world.log(`  of ${history.incarnation}`);
   history.isShared = true;
   history.isDamaged ||= !history.isKept;
+  // The ancestors of a destroyed object may have expired with it.
+  for (const other of history.isDirectory ? [] : world.histories)
+    other.mayBeErased ||= other !== history && other.descendants.includes(history) && other.mayHaveExpired;
   world.sites.push(site);
   await server.start();
   if (world.chance(0.3)) await write(world, site);
