@@ -166,7 +166,8 @@ seeded('a database on R2 applies each acknowledged write once', [0, 1], async (s
     if (!isOwn) await terminateTenant();
     for (const [at, { error }] of (await Promise.all(writes)).entries()) {
       if (error === undefined) acknowledged.push(ids[at]);
-      else assert.match(error, /^(terminated|InternalServerError)/);
+      // If it is the opening that was interrupted, the error is that of its template.
+      else assert.match(error, /^(terminated|InternalServerError|Error: The table .* the host has terminated a request)/);
     }
     assert.deepEqual(await db('add', { id: step * 10 + 9 }), {});
     acknowledged.push(step * 10 + 9);
