@@ -134,6 +134,17 @@ test('a split ends although the bucket hangs', async () => {
   assert.equal((await shop.shards()).length, 2);
 });
 
+test('a split stops waiting for a bucket that hangs, long before the upload times out', async () => {
+  // The backlog stays below the limit, which would otherwise end the wait by dropping it.
+  HELD_BYTES_MAX.object = 16 * MB;
+  const shop = await fullShop();
+  shop.bucket.fault = () => 'hang';
+  const began = time.now;
+  await split(shop);
+  assert.equal((await shop.shards()).length, 2);
+  assert.ok(time.now - began < 60_000, `it took ${time.now - began} ms of virtual time`);
+});
+
 test('a restore that outruns its uploads raises no alarm, also before its end is uploaded', async () => {
   const source = await fullShop({ template: PLAIN });
   const shop = newShop({ template: PLAIN, splitBytes: undefined });
